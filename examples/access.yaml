@@ -1,4 +1,4 @@
-# Policy tests for the demo organisation. Run them with `bailiwick --dev test examples/access.yaml`.
+# Policy tests for the demo organisation. Run them with `bailiwick --dev policy test examples/access.yaml`.
 tests:
   - name: a till can create customers
     subject: till:north-7/t1

@@ -13,7 +13,7 @@ const POLICY: &str = r#"
     for n in $(seq 501); do
         echo "  u$n: {name: U$n, type: standard, places: [org], external-id: id-$n, service-account: true}"
     done >>users.yaml
-    operator --org acme apply users.yaml"#;
+    operator --org acme policy apply users.yaml"#;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn attachments_are_exported_completely_and_audited_under_their_target() {
@@ -31,7 +31,7 @@ async fn attachments_are_exported_completely_and_audited_under_their_target() {
     let export = shell.output("operator --org acme export org | tee all.yaml");
     let count = |field: &str| export.matches(field).count();
     assert_eq!((count("external-id: id-"), count("service-account: true")), (501, 501));
-    assert_eq!(json("apply all.yaml --prune")["changed"], false);
+    assert_eq!(json("policy apply all.yaml --prune")["changed"], false);
 
     progress.phase("a change of an attachment alone belongs to its user");
     let revision = json("user edit u7 --external-id other")["revision"].as_u64().expect("a number");
@@ -40,6 +40,9 @@ async fn attachments_are_exported_completely_and_audited_under_their_target() {
     assert_eq!(latest["changes"][0]["target"], "user:u7");
     assert_eq!(json("audit list --object user:u8")["entries"][0]["command"], "apply");
     let before = revision - 1;
-    assert_eq!(json(&format!("watch --from {before} --count 1"))["objects"], json!(["user:u7"]));
+    assert_eq!(
+        json(&format!("audit watch --from {before} --count 1"))["objects"],
+        json!(["user:u7"])
+    );
     assert_eq!(json(&format!("user show u7 --at at_exactly={before}"))["external_id"], "id-7");
 }

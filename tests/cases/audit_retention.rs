@@ -94,9 +94,13 @@ async fn replace_restore_and_prune(changes: usize, users: usize, bytes_min: u64)
     }
     assert!(shell.output("operator audit list").contains("prune"));
     shell.output("operator audit verify; operator cluster backup pruned; bailiwick-node backup verify pruned");
-    for query in
-        ["audit show 3", "undo 3", "diff 3 4", "--as-of 2d store list", "audit list --until 2d"]
-    {
+    for query in [
+        "audit show 3",
+        "undo 3",
+        "policy diff 3 4",
+        "--as-of 2d store list",
+        "audit list --until 2d",
+    ] {
         let ran = shell.expect(1, &format!("operator --org acme --json {query}"));
         assert!(ran.to_string().contains("compacted"), "{query}: {ran}");
     }

@@ -40,8 +40,8 @@ async fn a_sign_in_at_a_provider_without_a_discovery_document_fails_with_the_rel
     let host = &node.web_addr;
     let options = "--algorithm ES256 --user sub --sign-in-client cli";
     for line in [
-        format!("catalogue allow-host {host}"),
-        format!("issuer set login --issuer https://{host} {options}"),
+        format!("cluster catalogue allow-host {host}"),
+        format!("org issuer set login --issuer https://{host} {options}"),
     ] {
         cluster.cli(ORG).expect(0, &Vec::from_iter(line.split(' ')));
     }

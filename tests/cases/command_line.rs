@@ -6,11 +6,11 @@ use crate::support::settings;
 
 const ORG: &str = "acme";
 
-fn question<'a>(subject: &'a str, action: &'a str, resource: &'a str) -> [&'a str; 6] {
-    ["--subject", subject, "--action", action, "--resource", resource]
+fn question<'a>(subject: &'a str, action: &'a str, resource: &'a str) -> [&'a str; 3] {
+    [subject, action, resource]
 }
 
-fn check<'a>(question: [&'a str; 6], options: &[&'a str]) -> Vec<&'a str> {
+fn check<'a>(question: [&'a str; 3], options: &[&'a str]) -> Vec<&'a str> {
     [&["check"], &question[..], options].concat()
 }
 
@@ -36,7 +36,7 @@ async fn every_exit_code_and_what_is_printed() {
     ambiguous_paths_are_denied(&cli);
 
     progress.phase("1: rejected");
-    let ran = cli.expect(1, &["allocate", "--group", "Instore", "s99", "--json"]);
+    let ran = cli.expect(1, &["store", "allocate", "--group", "Instore", "s99", "--json"]);
     assert_eq!(
         (ran.field("outcome"), ran.field("code")),
         ("rejected".into(), "store_unknown".into()),
@@ -44,8 +44,8 @@ async fn every_exit_code_and_what_is_printed() {
     );
 
     progress.phase("2: usage");
-    cli.expect(2, &["check", "--subject", "till:s1/t1"]);
-    cli.expect(2, &["allocate", "s1"]);
+    cli.expect(2, &["check", "till:s1/t1"]);
+    cli.expect(2, &["store", "allocate", "s1"]);
     cli.expect(2, &check(question("nobody", "GET", "/"), &[]));
     cli.expect(2, &["check", "--at", "yesterday"]);
 
@@ -77,7 +77,7 @@ fn permit_exits_with_0(cli: &Cli) {
 }
 
 fn commit_exits_with_0(cluster: &Cluster, cli: &Cli) {
-    let ran = cli.expect(0, &["allocate", "--group", "Instore", "s2", "--json"]);
+    let ran = cli.expect(0, &["store", "allocate", "--group", "Instore", "s2", "--json"]);
     assert_eq!(
         (ran.field("outcome"), ran.field("changed")),
         ("committed".into(), true.into()),
@@ -120,7 +120,7 @@ fn denial_exits_with_3(cli: &Cli) {
 }
 
 fn ambiguous_paths_are_denied(cli: &Cli) {
-    cli.expect(0, &["allocate", "--group", "Admin", "s3"]);
+    cli.expect(0, &["store", "allocate", "--group", "Admin", "s3"]);
     for path in [
         "/v2/customers/%2e%2e/customers/42",
         "/v2/customers/..",
@@ -182,7 +182,7 @@ async fn unknown_outcome_exits_with_5_until_retried(
     followers.iter().for_each(|node| node.process.pause());
     let own = cluster.addresses()[usize::try_from(leader - 1).expect("small")].clone();
     let given = new_id().to_string();
-    let allocate = ["allocate", "--group", "Instore", "s1", "--json", "--request-id"];
+    let allocate = ["store", "allocate", "--group", "Instore", "s1", "--json", "--request-id"];
     let ran =
         cli.at(&[own]).expect(5, &[&allocate[..], &[given.as_str(), "--deadline", "3s"]].concat());
     assert_eq!(ran.field("outcome"), "unknown", "{ran}");

@@ -151,7 +151,7 @@ async fn limited_credentials_do_one_task_and_expire() {
         for line in [
             "cluster status",
             "--org acme store list",
-            "--org acme check --subject application:audit --action GET --resource /",
+            "--org acme check application:audit GET /",
             "credential create operator more",
             "cluster transfer --yes",
         ] {

@@ -12,8 +12,8 @@ const ASK: &str = r#"ask() {
         -H 'X-Request-ID: r-"7' -H 'traceparent: 00-ab-cd-01' \
         "https://$(cat web)/authorize/original/trust=subject"
 }"#;
-const CHECK_ADA: &str = "operator --org acme check --subject user:ada --action GET \
-                         --resource '/v2/gift-cards/4711?pin=1' || true";
+const CHECK_ADA: &str = "operator --org acme check user:ada GET \
+                         '/v2/gift-cards/4711?pin=1' || true";
 
 /// Starts one node with these lines in its `[decision_log]` table.
 async fn start(table: &str) -> (Cluster, Shell) {
@@ -35,7 +35,7 @@ async fn start(table: &str) -> (Cluster, Shell) {
 async fn jq_tells_who_was_denied_what_at_one_store() {
     let table = "file = \"-\"\nidentities = true\nall_denials = true\none_in = 1000\n";
     let (_cluster, shell) = start(table).await;
-    let revision = shell.output("operator --org acme suspend store s1 --json | jq .revision");
+    let revision = shell.output("operator --org acme store suspend s1 --json | jq .revision");
     let calls = "for i in 1 2 3 4 5; do ask $(cat key) till:s2/t1 /v2/customers/1; done
         ask $(cat key) till:s1/t1 '/v2/customers/42?token=x'
         ask $(cat key) till:s2/t1 /v2/unknown
@@ -69,7 +69,7 @@ async fn jq_tells_who_was_denied_what_at_one_store() {
 async fn by_default_it_names_no_user_path_or_caller() {
     let (_cluster, shell) = start("file = \"'$PWD'/decisions.json\"\none_in = 0\n").await;
     shell.output(&format!(
-        "operator --org acme suspend store s1\n{ASK}\nask wrong till:s1/t1 /x\n{CHECK_ADA}"
+        "operator --org acme store suspend s1\n{ASK}\nask wrong till:s1/t1 /x\n{CHECK_ADA}"
     ));
     let lines = "jq -c '[.subject, .resource, .credential, .source, .event]' decisions.json";
     until_printed(&shell, lines, r#"["user:*","/v2/gift-cards/{id}",null,null,null]"#).await;

@@ -20,7 +20,7 @@ const PLACES: [(&str, usize); 7] = [
     ("operator audit export -", 5),
     ("operator --org acme credential list --json", 2),
     ("operator --org acme user list --json --at \"at_exactly=$(cat hired)\"", 4),
-    ("operator --org acme denies --json", 1),
+    ("operator --org acme audit denies --json", 1),
     ("operator cluster backup -", 5),
 ];
 

@@ -101,7 +101,7 @@ async fn import_stores(progress: &Progress, cluster: &Cluster, cli: &Cli) {
     ];
     let ran = cli.expect(1, &stores);
     assert!(ran.stdout.contains("default_group_required"), "{ran}");
-    cli.expect(0, &["default", "set", "POS"]);
+    cli.expect(0, &["access-group", "default", "set", "POS"]);
 
     progress.phase("a dry run changes nothing, the run imports");
     let (before, _, _) = cluster.equal().await;

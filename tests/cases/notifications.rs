@@ -23,7 +23,7 @@ const PEOPLE: &str = r#"
     operator credential create audit notifier --token-out token
 "#;
 
-const NOTIFY: &str = "bailiwick --token-file token notify";
+const NOTIFY: &str = "bailiwick --token-file token audit notify";
 
 /// A node, and a mail server that requires STARTTLS and a password.
 struct Office {
@@ -76,12 +76,12 @@ impl Office {
         );
     }
 
-    /// Runs a change and `notify --once`. Returns the recipient and the subject of each new
+    /// Runs a change and `audit notify --once`. Returns the recipient and the subject of each new
     /// message.
     fn notify_after(&self, change: &str) -> Vec<String> {
         let script = format!(
             "rm -f inbox/*; ({change}) >/dev/null
-            bailiwick --token-file token notify --once --state sent --fallback-to it@acme.example >/dev/null
+            bailiwick --token-file token audit notify --once --state sent --fallback-to it@acme.example >/dev/null
             mail | jq -r '\"\\(.to[].address) \\(.subject)\"' | sed 's/@acme.example//' | sort"
         );
         self.run(0, &script).stdout.lines().map(str::to_owned).collect()
@@ -145,13 +145,13 @@ async fn each_matter_is_mailed_once_to_those_who_can_act_on_it() {
     let mails = office.notify_after("acme review create q5 --place store:s1 --due 2d");
     assert!(mails.iter().any(|it| it == "max [acme] Access review q5 is due soon"), "{mails:?}");
 
-    let propose = "bailiwick --token-file ada propose user sets remove kit Care --reason 'a =?b'";
+    let propose = "bailiwick --token-file ada --propose user sets remove kit Care --reason 'a =?b'";
     assert_notified(
         &office.notify_after(propose),
         &["cleo", "max"],
         "asks for approval to take Care",
     );
-    let fail = "bailiwick --token-file max schedule --when 2d user sets remove kit Care; acme credential revoke max-1";
+    let fail = "bailiwick --token-file max --when 2d user sets remove kit Care; acme credential revoke max-1";
     assert_notified(
         &office.notify_after(fail),
         &["ada", "cleo", "max"],
@@ -160,7 +160,7 @@ async fn each_matter_is_mailed_once_to_those_who_can_act_on_it() {
     assert_notified(&office.notify_after("true"), &[], "");
 
     // Neither an outage nor one refused address loses a notice or holds up the others.
-    let notify = "bailiwick --token-file token notify --once --state sent";
+    let notify = "bailiwick --token-file token audit notify --once --state sent";
     office.run(
         1,
         &format!(
@@ -179,10 +179,10 @@ async fn each_matter_is_mailed_once_to_those_who_can_act_on_it() {
     let refused = office.run(
         1,
         "acme credential create user sam-1 --user sam --token-out sam >/dev/null
-        bailiwick --token-file sam notify --once --state other",
+        bailiwick --token-file sam audit notify --once --state other",
     );
     assert!(refused.stderr.contains("only its owners"), "{refused}");
-    let kept = office.run(1, "bailiwick --token-file token notify --once --state n1.toml");
+    let kept = office.run(1, "bailiwick --token-file token audit notify --once --state n1.toml");
     assert!(kept.stderr.contains("line 1 was not written by"), "{kept}");
 }
 
@@ -221,9 +221,9 @@ END"#,
             );
         }
     }
-    let second =
-        office.run(1, "bailiwick --token-file token notify --state var/bailiwick-notify/sent");
-    assert!(second.stderr.contains("another `notify`"), "{second}");
+    let second = office
+        .run(1, "bailiwick --token-file token audit notify --state var/bailiwick-notify/sent");
+    assert!(second.stderr.contains("another `audit notify`"), "{second}");
 }
 
 /// The users to whom `notify` reports having sent something.

@@ -5,8 +5,8 @@ use bailiwick_tests::harness::*;
 
 use crate::support::{settings, until_printed};
 
-const CHECK: &str = "operator --org acme check --subject till:s1/t1 --action GET \
-                     --resource /v2/customers/1 --deadline 2s --json | jq -r .decision";
+const CHECK: &str = "operator --org acme check till:s1/t1 GET \
+                     /v2/customers/1 --deadline 2s --json | jq -r .decision";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn settings_are_checked_reloaded_and_reported() {

@@ -398,7 +398,7 @@ async fn refusal_hides_stores(cluster: &Cluster) {
     let cli = cluster.cli("acme");
     for line in [
         &["access-group", "create", "Kiosk"][..],
-        &["allocate", "--group", "Kiosk", "--store", "s2"],
+        &["store", "allocate", "--group", "Kiosk", "--store", "s2"],
         &["user", "create", "gil", "--name", "Gil", "--place", "org"],
         &["permission-set", "create", "Groupers", "--grant", "Administration/Access groups=VE"],
         &["user", "sets", "add", "gil", "Groupers", "--place", "org"],

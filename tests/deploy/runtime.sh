@@ -108,10 +108,10 @@ operator() {
 # shellcheck disable=SC2034 # Read by the scripts that source this file.
 create_policy() {
     operator org create shop --name Shop --owner ada
-    operator --org shop resource create Order
+    operator --org shop endpoint resource create Order
     operator --org shop endpoint create GET /orders --resource Order
     operator --org shop access-group create Tills --grant Order=R
-    operator --org shop default set Tills --yes
+    operator --org shop access-group default set Tills --yes
     operator --org shop store create north-1 --name 'North 1'
     operator --org shop till create north-1/t1
     operator --org shop credential create enforcement-point gateway --token-out "$work/gateway.key"

@@ -176,8 +176,8 @@ class LemonLdap(ProfileTest):
         operator("user", "create", account, "--name", account, "--type", "owner")
         operator("user", "edit", account, "--external-id", account)
         options = ["--issuer", ISSUER, "--keys", "jwks.json", "--user", "sub"]
-        operator("issuer", "set", "lemonldap", *options, "--sign-in-client", client)
-        self.addCleanup(operator, "issuer", "remove", "lemonldap")
+        operator("org", "issuer", "set", "lemonldap", *options, "--sign-in-client", client)
+        self.addCleanup(operator, "org", "issuer", "remove", "lemonldap")
 
     def login(self, *options: str) -> Result:
         """Signs in by browser, which is the default because the provider has no device codes."""

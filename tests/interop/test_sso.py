@@ -34,7 +34,7 @@ BY_BROWSER = ("--browser", "--offline-access", "consent")
 
 def trust(issuer: str, client: str) -> None:
     options = ["--issuer", ISSUER, "--keys", "jwks.json", "--user", "email"]
-    operator("issuer", "set", issuer, *options, "--sign-in-client", client)
+    operator("org", "issuer", "set", issuer, *options, "--sign-in-client", client)
 
 
 class Browser:
@@ -148,7 +148,7 @@ class SingleSignOn(ProfileTest):
 
     def test_a_client_secret_is_given_once(self) -> None:
         trust("confidential", "with-secret")
-        self.addCleanup(operator, "issuer", "remove", "confidential")
+        self.addCleanup(operator, "org", "issuer", "remove", "confidential")
         self.account(lifetime_s=SHORT_LIFETIME_S)
         options = ["--issuer", "confidential", *BY_BROWSER]
         self.assert_fails(self.login(*options), "--client-secret-file")
@@ -275,14 +275,14 @@ class SingleSignOn(ProfileTest):
         )
         console.wait_for("Recent changes")
 
-        operator("suspend", "user", self.name)
+        operator("user", "suspend", self.name)
         console.wait_for("Signed out")
         console.wait_for("suspended")
         self.assert_fails(self.as_user("whoami"), "suspended")
         self.assert_fails(self.login("--browser", again=True), "suspended")
 
         self.account(enabled=False)
-        operator("resume", "user", self.name)
+        operator("user", "resume", self.name)
         console.wait_for("invalid_grant")
         self.account(enabled=True, lifetime_s=600)
         self.sign_in(again=True)
@@ -304,8 +304,8 @@ class SingleSignOn(ProfileTest):
     def test_one_of_several_issuers_is_chosen_and_its_removal_ends_the_sign_in(self) -> None:
         trust("partner", "another-client")
         self.addCleanup(trust, "company", "bailiwick-cli")
-        self.addCleanup(operator, "issuer", "remove", "partner")
+        self.addCleanup(operator, "org", "issuer", "remove", "partner")
         self.assert_fails(self.login("--browser"), "--issuer company", "--issuer partner")
         self.assert_succeeds(self.login("--browser", "--issuer", "company"))
-        operator("issuer", "remove", "company")
+        operator("org", "issuer", "remove", "company")
         self.assert_fails(self.as_user("whoami", "--at", "linearizable"), "issuer was removed")

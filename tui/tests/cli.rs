@@ -23,7 +23,7 @@ fn arguments_produce_the_expected_exit_code_and_error_message() {
         (&["--help"], 0, ""),
         (&["--version"], 0, ""),
         (&["frobnicate"], 2, "unknown command `frobnicate`"),
-        (&["check", "--subject", "till:a/b"], 2, "<QUESTION>"),
+        (&["check"], 2, "<QUESTION>"),
         (&["whoami"], 2, "no cluster specified: pass --dev, --profile NAME, or --nodes and --ca"),
         (&["--dev", "whoami"], 1, "bailiwick-node dev"),
         (&["--profile", "north", "whoami"], 1, "profile `north` not found"),
@@ -53,7 +53,7 @@ fn starting_the_console_without_a_terminal_or_a_ca_file_exits_with_code_1() {
 /// Returns the candidates that bash offers for the last word of a command line.
 fn complete_in_bash(words: &[&str]) -> Vec<String> {
     let press_tab = r#"
-        eval "$(bailiwick completions bash)"
+        eval "$(bailiwick setup completions bash)"
         [[ $(complete -p bailiwick) =~ -F\ ([^ ]+) ]]
         COMP_WORDS=(bailiwick "$@") COMP_CWORD=$#
         "${BASH_REMATCH[1]}" bailiwick "${COMP_WORDS[-1]}"
@@ -72,16 +72,16 @@ fn complete_in_bash(words: &[&str]) -> Vec<String> {
 
 #[test]
 fn bash_completes_subcommands_flags_and_values() {
-    assert_eq!(complete_in_bash(&["--dev", "alloc"]), ["allocate"]);
-    assert_eq!(complete_in_bash(&["preview", "access-group", "cre"]), ["create"]);
+    assert_eq!(complete_in_bash(&["--dev", "store", "alloc"]), ["allocate"]);
+    assert_eq!(complete_in_bash(&["--dry-run", "access-group", "cre"]), ["create"]);
     assert_eq!(complete_in_bash(&["user", "list", "--prof"]), ["--profile"]);
-    assert_eq!(complete_in_bash(&["completions", "z"]), ["zsh"]);
+    assert_eq!(complete_in_bash(&["setup", "completions", "z"]), ["zsh"]);
 }
 
 #[test]
 fn completion_scripts_are_small() {
     for shell in ["bash", "zsh", "fish", "elvish", "powershell"] {
-        let output = bailiwick(&["completions", shell]);
+        let output = bailiwick(&["setup", "completions", shell]);
         assert!(output.status.success(), "{shell}: {}", text(&output.stderr));
         assert!((1..4096).contains(&output.stdout.len()), "{shell}: {}", output.stdout.len());
     }
@@ -90,7 +90,7 @@ fn completion_scripts_are_small() {
 #[test]
 fn man_pages_cover_the_subcommands_once() {
     let dir = tempfile::tempdir().expect("a directory");
-    let output = bailiwick(&["man", dir.path().to_str().expect("UTF-8")]);
+    let output = bailiwick(&["setup", "man", dir.path().to_str().expect("UTF-8")]);
     assert!(output.status.success(), "{}", text(&output.stderr));
     for page in ["bailiwick.1", "bailiwick-user-suspend.1", "bailiwick-user-create.1"] {
         assert!(dir.path().join(page).is_file(), "{page}");

@@ -22,6 +22,7 @@ mod people;
 mod place_name;
 mod places;
 mod platform;
+mod policy;
 mod proposals;
 mod questions;
 mod reports;
@@ -56,6 +57,7 @@ pub use self::people::*;
 pub use self::place_name::PlaceName;
 pub use self::places::*;
 pub use self::platform::*;
+pub use self::policy::*;
 pub use self::proposals::*;
 pub use self::questions::*;
 use self::questions::{access_forms, subject_forms};
@@ -97,7 +99,7 @@ static LONG_VERSION: LazyLock<String> =
 #[command(name = "bailiwick", version, about, after_help = AFTER_HELP, max_term_width = 110, subcommand_help_heading = "Commands")]
 #[command(long_version = LONG_VERSION.as_str())]
 pub struct Cli {
-    /// Empty once `grammar` has combined it with `verb`.
+    /// The flags that preview, propose or schedule a change.
     #[command(flatten)]
     pub(crate) mode: Mode,
     /// The flags that every subcommand accepts.
@@ -112,28 +114,20 @@ pub struct Cli {
 #[derive(clap::Subcommand, Clone, PartialEq, Eq, Debug)]
 #[expect(clippy::large_enum_variant, reason = "one is parsed in the life of the program")]
 pub enum Verb {
-    /// The subcommands that can also follow `preview`, `propose` and `schedule`.
+    /// The queries and changes, which the console also runs.
     #[command(flatten)]
     Subcommand(Subcommand),
-    /// Like --dry-run
-    #[command(hide = true)]
-    Preview {
-        /// The command to preview.
-        #[command(subcommand)]
-        subcommand: Box<Subcommand>,
-    },
-    /// Like --propose
-    #[command(hide = true)]
-    Propose(Propose),
-    /// List, show and cancel the changes that were scheduled with --when
-    #[command(after_help = "\
-Examples:
-  bailiwick --dev zone suspend north --when '31 December 24:00 America/Chicago'
-  bailiwick --dev schedule list")]
-    Schedule(Schedule),
     /// Open the console with a five-minute guided tour of the demo organisation
     #[command(after_help = "Example:\n  bailiwick --dev tour")]
     Tour,
+    /// Generate shell completion and man pages
+    #[command(subcommand, arg_required_else_help = true)]
+    Setup(SetupVerb),
+}
+
+/// Subcommands of `setup`.
+#[derive(clap::Subcommand, Clone, PartialEq, Eq, Debug)]
+pub enum SetupVerb {
     /// Generate a shell completion script
     #[command(
         after_help = "Example:\n  bailiwick setup completions bash > /etc/bash_completion.d/bailiwick"
@@ -172,20 +166,6 @@ Examples:
   bailiwick --dev explain north-7/t1 DELETE /v2/customers/42")
     )]
     Explain(Question),
-    /// Allocate an access group to stores, or return them to the default group
-    #[command(
-        after_help = "Examples:\n  bailiwick --dev store allocate --group Instore --zone north --reason 'spring pilot'\n  bailiwick --dev store allocate --clear north-7"
-    )]
-    Allocate(Allocate),
-    /// Manage the default access group, which stores without an allocation inherit
-    #[command(subcommand, arg_required_else_help = true)]
-    Default(DefaultVerb),
-    /// Suspend an object, immediately denying all access for it and everything under it
-    #[command(subcommand, arg_required_else_help = true)]
-    Suspend(Target),
-    /// Resume a suspended object
-    #[command(subcommand, arg_required_else_help = true)]
-    Resume(Target),
     /// Manage organisations
     #[command(subcommand, arg_required_else_help = true)]
     Org(OrgVerb),
@@ -201,30 +181,18 @@ Examples:
     /// Manage tills
     #[command(subcommand, arg_required_else_help = true)]
     Till(TillVerb),
-    /// Manage resources (named sets of endpoints)
-    #[command(subcommand, arg_required_else_help = true)]
-    Resource(ResourceVerb),
     /// Manage the endpoints in the API catalogue
     #[command(subcommand, arg_required_else_help = true)]
     Endpoint(EndpointVerb),
     /// Manage access groups
     #[command(subcommand, arg_required_else_help = true)]
     AccessGroup(GroupVerb),
-    /// Manage scopes, which access controls and credentials grant
-    #[command(subcommand, arg_required_else_help = true)]
-    Scope(ScopeVerb),
-    /// Manage custom entities, each of which defines four scopes
-    #[command(subcommand, arg_required_else_help = true)]
-    Entity(EntityVerb),
     /// Manage access controls (sets of scopes assigned to user groups)
     #[command(subcommand, arg_required_else_help = true)]
     AccessControl(ControlVerb),
     /// Manage rules, such as "cashiers may refund up to 50 while the store is open"
     #[command(subcommand, arg_required_else_help = true)]
     Rule(RuleVerb),
-    /// Manage opening hours, which the test `store is open` of a rule reads
-    #[command(subcommand, arg_required_else_help = true)]
-    Hours(HoursVerb),
     /// Manage user groups
     #[command(subcommand, arg_required_else_help = true)]
     UserGroup(UserGroupVerb),
@@ -237,12 +205,6 @@ Examples:
     /// Manage roles (sets of privileges assigned to applications)
     #[command(subcommand, arg_required_else_help = true)]
     Role(RoleVerb),
-    /// Manage exclusions: permission sets, user groups and roles of which nobody may hold two
-    #[command(subcommand, arg_required_else_help = true)]
-    Exclusion(ExclusionVerb),
-    /// Manage the organisation's own sub-modules, on which permission sets grant actions
-    #[command(subcommand, arg_required_else_help = true)]
-    Module(ModuleVerb),
     /// Manage applications and their keys
     #[command(subcommand, arg_required_else_help = true)]
     Application(ApplicationVerb),
@@ -252,22 +214,6 @@ Examples:
     /// Manage directories: the systems, such as Entra ID or Okta, that provision users with SCIM
     #[command(subcommand, arg_required_else_help = true)]
     Directory(DirectoryVerb),
-    /// Manage token issuers: the identity providers trusted to authenticate a gateway's callers
-    #[command(subcommand, arg_required_else_help = true)]
-    Issuer(IssuerVerb),
-    /// List the predefined endpoint privileges
-    #[command(subcommand, arg_required_else_help = true)]
-    EndpointPrivilege(EndpointPrivilegeVerb),
-    /// Allocate an access group to stores temporarily, then revert automatically (requires
-    /// --reason)
-    #[command(
-        after_help = "Example:\n  bailiwick --dev access-group break-glass north-7 --group Admin --for 2h --reason 'till software is being replaced'"
-    )]
-    BreakGlass(BreakGlass),
-    /// Manage the platform catalogue shared by all organisations: standard permission sets,
-    /// predefined access controls and roles, scopes and modules
-    #[command(subcommand, arg_required_else_help = true)]
-    Catalogue(CatalogueVerb),
     /// List the tills, users and applications that have a given access
     ///
     /// Lists everyone who is permitted anywhere within --place or the organisation, with place,
@@ -286,14 +232,6 @@ Examples:
         after_help = "Examples:\n  bailiwick --dev what-can erp\n  bailiwick --dev what-can bob --navigation"
     )]
     WhatCan(WhatCan),
-    /// Compare two subjects' access, including its conditions, at one revision
-    #[command(
-        after_help = "Examples:\n  bailiwick --dev policy compare bob ann\n  bailiwick --dev policy compare till:north-7/t1 till:north-1/t1 --json"
-    )]
-    Compare(Compare),
-    /// Show a permission matrix as a table, CSV or JSON
-    #[command(subcommand, arg_required_else_help = true)]
-    Matrix(AnyMatrix),
     /// Import a CSV file, a workbook or an OpenAPI document; if any part is invalid, nothing is
     /// imported
     #[command(after_help = "\
@@ -332,51 +270,10 @@ Examples:
   bailiwick --dev import stores stores.xlsx --sheet Open --dry-run
   bailiwick --dev import openapi openapi.yaml --read-prefix /search --dry-run
   bailiwick --dev import endpoints --resume 01JD3ZK5V8ABCDEFGHJKMNPQRS")]
-    Import(Import),
-    /// List the import jobs started on this machine and their progress
-    #[command(after_help = "Example:\n  bailiwick --dev import jobs")]
-    Jobs {
-        /// List only the imports into the selected cluster
-        #[arg(long)]
-        this_cluster: bool,
-    },
-    /// Apply a YAML policy file to the organisation (`policy apply FILE --dry-run` shows the
-    /// changes first)
-    #[command(
-        after_help = "Examples:\n  bailiwick --dev export org acme.yaml\n  bailiwick --dev policy apply acme.yaml --prune --dry-run\n  bailiwick --dev policy apply acme.yaml\n  bailiwick --dev policy apply acme.yaml --expect 3f2a9c"
-    )]
-    Apply(Apply),
-    /// Run the access checks in test files, and fail if any decision is unexpected
-    ///
-    /// The checks are linearizable, unless --at gives another level.
-    #[command(after_help = "\
-Test file format:
-  tests:
-    - subject: till:north-7/t1
-      action: POST /v2/customers
-      expect: permit
-    - subject: user:ann
-      action: Member Care/Customer PII=view
-      place: zone:south
-      expect: deny
-      reason: out_of_scope
-
-Examples:
-  bailiwick --dev policy test access.yaml
-  bailiwick --dev policy test access.yaml tills.yaml --if 'policy apply acme.yaml --prune'")]
-    Test(TestFiles),
+    Import(ImportVerb),
     /// Export the policy as YAML, or lists of objects as CSV
     #[command(subcommand, arg_required_else_help = true)]
     Export(Export),
-    /// Stream changes as they take effect, until interrupted
-    #[command(after_help = "Example:\n  bailiwick --dev audit watch --json --from 100")]
-    Watch(Watch),
-    /// Tell people about proposals, reviews, expiring access and failed schedules, by email or
-    /// webhook, until interrupted
-    #[command(
-        after_help = "Example:\n  bailiwick audit notify --smtp smtp://mail.example.com --mail-from access@example.com --state sent"
-    )]
-    Notify(Notify),
     /// Search and export the audit log
     #[command(subcommand, arg_required_else_help = true)]
     Audit(AuditVerb),
@@ -394,48 +291,16 @@ Examples:
     /// List, show, approve, decline and withdraw proposals
     #[command(subcommand, arg_required_else_help = true)]
     Proposal(ProposalVerb),
-    /// Alias of `proposal list`
-    #[command(hide = true)]
-    Proposals(Listing),
-    /// Alias of `proposal approve`
-    #[command(hide = true)]
-    Approve(Approve),
-    /// Alias of `proposal decline`
-    #[command(hide = true)]
-    Decline {
-        /// Proposal ID
-        id: ProposalName,
-    },
-    /// Alias of `proposal withdraw`
-    #[command(hide = true)]
-    Withdraw {
-        /// Proposal ID
-        id: ProposalName,
-    },
-    /// `schedule list`, `show` and `cancel`, which [`Verb::Schedule`] parses.
-    #[command(skip)]
-    Schedules(ScheduleVerb),
-    /// Show how the policy differs between two revisions, or from a policy file
+    /// List, show and cancel the changes that were scheduled with --when
     #[command(
-        after_help = "Examples:\n  bailiwick --dev policy diff 40 42\n  bailiwick --dev policy diff --file acme.yaml --prune --exit-code"
+        subcommand,
+        arg_required_else_help = true,
+        after_help = "\
+Examples:
+  bailiwick --dev zone suspend north --when '31 December 24:00 America/Chicago'
+  bailiwick --dev schedule list"
     )]
-    Diff(Diff),
-    /// List recent denials, aggregated across all nodes
-    #[command(after_help = "Example:\n  bailiwick --dev audit denies --text needs_write --follow")]
-    Denies(Denies),
-    /// Show when grants were last used on any node, to find unused ones
-    #[command(
-        after_help = "Examples:\n  bailiwick --dev audit usage --of user:bob\n  bailiwick --dev audit usage --unused 90 --json"
-    )]
-    Usage(Usage),
-    /// Find valid but probably mistaken policy in the organisation or in a file
-    #[command(
-        after_help = "Examples:\n  bailiwick --dev policy lint\n  bailiwick policy lint endpoints endpoints.tsv --map resource=access_group_resource"
-    )]
-    Lint(Lint),
-    /// Suggest policy from a request log
-    #[command(subcommand, arg_required_else_help = true)]
-    Suggest(SuggestVerb),
+    Schedule(ScheduleVerb),
     /// Show cluster status, manage members, take backups and raise the cluster version
     #[command(subcommand, arg_required_else_help = true)]
     Cluster(ClusterVerb),
@@ -455,4 +320,23 @@ Examples:
     /// profile from `login` whose credential has been revoked or has expired
     #[command(after_help = "Example:\n  bailiwick --profile north logout")]
     Logout,
+    /// Apply and test policy files, and inspect the policy as a whole
+    #[command(subcommand, arg_required_else_help = true)]
+    Policy(PolicyVerb),
+}
+
+impl Subcommand {
+    /// The arguments, if this is the import of a file.
+    pub fn as_import(&self) -> Option<&Import> {
+        match self {
+            Self::Import(ImportVerb::File(args)) => Some(args),
+            _other => None,
+        }
+    }
+}
+
+impl From<Import> for Subcommand {
+    fn from(args: Import) -> Self {
+        Self::Import(ImportVerb::File(Box::new(args)))
+    }
 }

@@ -20,7 +20,7 @@ pub enum Exit {
     Indeterminate = 4,
     /// A write may or may not have been applied.
     Unknown = 5,
-    /// `diff --exit-code` found differences.
+    /// `policy diff --exit-code` found differences.
     Differs = 6,
     /// A change was applied, but `--wait-for-followers` ended before all followers had it.
     Undelivered = 7,

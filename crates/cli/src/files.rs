@@ -82,7 +82,7 @@ pub(crate) async fn export(
     )
 }
 
-/// The result of `apply`.
+/// The result of `policy apply`.
 #[derive(Serialize)]
 #[serde(untagged)]
 pub(crate) enum ApplyResult {

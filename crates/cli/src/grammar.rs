@@ -4,6 +4,6 @@ pub(crate) mod help;
 pub mod invocation;
 pub(crate) mod parsing;
 pub(crate) mod retry_key;
-pub(crate) mod spellings;
 mod suggestions;
+mod synonyms;
 pub(crate) mod to_words;

@@ -51,8 +51,7 @@ pub use self::context::{attachments, built_ins, group_sets, machine, names, rows
 pub use self::files::import;
 pub use self::grammar::help::presented;
 pub use self::grammar::invocation;
-pub use self::grammar::parsing::respelled;
-pub use self::grammar::to_words::{quoted, to_words};
+pub use self::grammar::to_words::{access_words, quoted, to_words};
 pub use self::output::out::wrap;
 pub use self::output::{irreversible, limit_table, new_file, sentence, show};
 pub use self::questions::holders::count_hidden;

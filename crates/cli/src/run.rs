@@ -5,12 +5,15 @@ pub mod as_of;
 pub(crate) mod dispatch;
 pub(crate) mod offline;
 pub(crate) mod open_console;
-pub(crate) mod scheduling;
+mod scheduling;
 pub(crate) mod start;
 
 use bailiwick_rpc::api::RejectionBody;
 
-use crate::args::{CredentialVerb, Import, Propose, Subcommand, Sure, UserVerb};
+use crate::args::{
+    ClusterVerb, CredentialVerb, ImportVerb, Mode, PolicyVerb, ScheduleVerb, Subcommand, Sure,
+    UserVerb,
+};
 use crate::cluster::{backup, members, replace, upgrade};
 use crate::commands::{applications, enrolment, followers, proposals};
 use crate::context::{Context, Proposing};
@@ -22,6 +25,24 @@ use crate::output::out::Out;
 use crate::reports::{audit, denies, watch};
 use crate::write::action::{Action, Change, Download, Follow, Plan};
 use crate::write::{self, WriteOptions, erase, requesting, secret};
+
+/// Runs, previews, proposes or schedules a subcommand, as its flags say.
+pub(crate) async fn in_mode(
+    context: &Context<'_>,
+    mode: &Mode,
+    command: &Subcommand,
+    out: &mut Out<'_>,
+) -> Result<Exit, CliError> {
+    if mode.is_direct(command) {
+        subcommand(context, command, out).await
+    } else if let Some(when) = &mode.when {
+        Box::pin(scheduling::schedule(context, mode, when, command, out)).await
+    } else if mode.proposes() {
+        propose(context, mode, command, out).await
+    } else {
+        preview(context, command, out).await
+    }
+}
 
 /// Runs a subcommand.
 pub(crate) async fn subcommand(
@@ -88,7 +109,7 @@ pub(crate) async fn subcommand(
 }
 
 /// Shows what a subcommand would do.
-pub(crate) async fn preview(
+async fn preview(
     context: &Context<'_>,
     subcommand: &Subcommand,
     out: &mut Out<'_>,
@@ -138,31 +159,29 @@ pub(crate) async fn preview(
 }
 
 /// Proposes the change of a subcommand, or previews the proposal.
-pub(crate) async fn propose(
+async fn propose(
     context: &Context<'_>,
-    args: &Propose,
+    mode: &Mode,
+    command: &Subcommand,
     out: &mut Out<'_>,
 ) -> Result<Exit, CliError> {
-    if !can_be_proposed(&args.subcommand) {
+    if !can_be_proposed(command) {
         return Err(CliError::Usage(
             "--propose requires a command that changes an organisation, such as `user create`"
                 .to_owned(),
         ));
     }
-    let context = Context {
-        org: context.org.clone(),
-        proposing: Some(Proposing { lasts_ms: args.lasts.map(crate::input::build::ms) }),
-        ..*context
-    };
-    if args.dry_run {
-        return preview(&context, &args.subcommand, out).await;
+    let context = Context { org: context.org.clone(), proposing: proposing(mode), ..*context };
+    if mode.dry_run {
+        return preview(&context, command, out).await;
     }
     context.writable()?;
-    let exit = subcommand(&context, &args.subcommand, out).await?;
-    let is_import = matches!(&*args.subcommand, Subcommand::Import(Import { dry_run: false, .. }));
-    if is_import && exit == Exit::Done && !out.json {
-        let is_sync = matches!(&*args.subcommand, Subcommand::Import(import) if import.users.sync);
-        let batches = if is_sync {
+    let exit = subcommand(&context, command, out).await?;
+    if let Some(import) = command.as_import()
+        && exit == Exit::Done
+        && !out.json
+    {
+        let batches = if import.users.sync {
             "suspensions take effect at once, and each other batch"
         } else {
             "each batch"
@@ -172,6 +191,11 @@ pub(crate) async fn propose(
         ))?;
     }
     Ok(exit)
+}
+
+fn proposing(mode: &Mode) -> Option<Proposing> {
+    let lasts_ms = mode.propose_for.map(crate::input::build::ms);
+    mode.proposes().then_some(Proposing { lasts_ms })
 }
 
 /// Writes an export or a backup.
@@ -279,40 +303,27 @@ async fn note_periods(
 /// Whether a subcommand can change an organisation's policy. Its read-only verbs are refused later.
 pub(crate) fn can_be_proposed(subcommand: &Subcommand) -> bool {
     match subcommand {
-        Subcommand::Allocate(_)
-        | Subcommand::Default(_)
-        | Subcommand::Suspend(_)
-        | Subcommand::Resume(_)
-        | Subcommand::Org(_)
+        Subcommand::Org(_)
         | Subcommand::Zone(_)
         | Subcommand::Concept(_)
         | Subcommand::Store(_)
         | Subcommand::Till(_)
-        | Subcommand::Resource(_)
         | Subcommand::Endpoint(_)
         | Subcommand::AccessGroup(_)
-        | Subcommand::Scope(_)
-        | Subcommand::Entity(_)
         | Subcommand::AccessControl(_)
         | Subcommand::UserGroup(_)
         | Subcommand::PermissionSet(_)
         | Subcommand::Role(_)
-        | Subcommand::Exclusion(_)
         | Subcommand::Rule(_)
-        | Subcommand::Hours(_)
         | Subcommand::Follower(_)
-        | Subcommand::Module(_)
         | Subcommand::Application(_)
-        | Subcommand::EndpointPrivilege(_)
         | Subcommand::Directory(_)
-        | Subcommand::Issuer(_)
-        | Subcommand::BreakGlass(_)
-        | Subcommand::Catalogue(_)
-        | Subcommand::Import(_)
-        | Subcommand::Apply(_)
         | Subcommand::Undo { .. }
-        | Subcommand::Review(_)
-        | Subcommand::Suggest(_) => true,
+        | Subcommand::Review(_) => true,
+        Subcommand::Policy(verb) => matches!(verb, PolicyVerb::Apply(_) | PolicyVerb::Exclusion(_)),
+        Subcommand::Import(verb) => matches!(verb, ImportVerb::File(_)),
+        Subcommand::Schedule(verb) => matches!(verb, ScheduleVerb::Cancel { .. }),
+        Subcommand::Cluster(verb) => matches!(verb, ClusterVerb::Catalogue(_)),
         Subcommand::User(verb) => {
             !matches!(verb, UserVerb::List { .. } | UserVerb::Show { .. } | UserVerb::Scopes { .. })
         }
@@ -320,29 +331,13 @@ pub(crate) fn can_be_proposed(subcommand: &Subcommand) -> bool {
             !matches!(verb, CredentialVerb::List(_) | CredentialVerb::Show { .. })
         }
         // These settle proposals, only read, or are about the cluster itself.
-        Subcommand::Proposals(_)
-        | Subcommand::Proposal(_)
-        | Subcommand::Schedules(_)
-        | Subcommand::Approve(_)
-        | Subcommand::Decline { .. }
-        | Subcommand::Withdraw { .. }
+        Subcommand::Proposal(_)
         | Subcommand::Check(_)
         | Subcommand::Explain(_)
         | Subcommand::WhoCan(_)
         | Subcommand::WhatCan(_)
-        | Subcommand::Compare(_)
-        | Subcommand::Matrix(_)
-        | Subcommand::Usage(_)
-        | Subcommand::Test(_)
         | Subcommand::Export(_)
-        | Subcommand::Jobs { .. }
-        | Subcommand::Watch(_)
-        | Subcommand::Notify(_)
         | Subcommand::Audit(_)
-        | Subcommand::Diff(_)
-        | Subcommand::Denies(_)
-        | Subcommand::Lint(_)
-        | Subcommand::Cluster(_)
         | Subcommand::Whoami
         | Subcommand::Logout
         | Subcommand::Login(_) => false,

@@ -77,7 +77,7 @@ pub const WATCH_WAIT_MS_MAX: u64 = 30_000;
 /// Maximum number of checks in one batch.
 // limits.md: requests
 pub const CHECKS_MAX: usize = 10_000;
-/// Maximum number of commands or batches in one preview, `explain --if` or `test --if`.
+/// Maximum number of commands or batches in one preview, `explain --if` or `policy test --if`.
 // limits.md: requests
 pub const PREVIEW_COMMANDS_MAX: usize = 64;
 /// Maximum number of objects that one change lists for conflict detection.

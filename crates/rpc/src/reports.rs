@@ -23,19 +23,19 @@ use crate::api::{At, CheckContext};
 /// Maximum number of entries in one page of the audit log.
 // limits.md: requests
 pub const AUDIT_PAGE_MAX: usize = 500;
-/// Maximum number of rows that `denies` returns.
+/// Maximum number of rows that `audit denies` returns.
 // limits.md: requests
 pub const DENIES_MAX: usize = 1_000;
-/// Maximum number of distinct calls that `suggest` analyses.
+/// Maximum number of distinct calls that `access-group suggest` analyses.
 // limits.md: requests
 pub const SUGGEST_CALLS_MAX: usize = 50_000;
-/// Maximum number of uncovered calls that `suggest` lists.
+/// Maximum number of uncovered calls that `access-group suggest` lists.
 // limits.md: requests
 pub const SUGGEST_LEFT_MAX: usize = 1_000;
 /// Maximum number of rows in one page of `who-can`, `what-can`, `user scopes` or an AuthZEN search.
 // limits.md: requests
 pub const REACH_PAGE_MAX: usize = 1_000;
-/// Maximum number of findings that `lint` lists. The rest are only counted.
+/// Maximum number of findings that `policy lint` lists. The rest are only counted.
 // limits.md: requests
 pub const LINT_MAX: usize = 5_000;
 

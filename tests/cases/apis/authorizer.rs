@@ -25,7 +25,7 @@ const POLICY: [&str; 10] = [
     "user create ann --place org",
     "permission-set create Care --grant 'Member Care/Customer Profile=VE'",
     "user sets add ann Care --place zone:north",
-    "entity create parcel --name Parcels",
+    "access-control entity create parcel --name Parcels",
     "access-control create Parcels --scope parcel.parcel_manageOwn",
     "user-group create Couriers",
     "user-group members add Couriers ann",

@@ -437,9 +437,9 @@ async fn a_permit_with_too_many_places_for_a_reply_is_refused() {
     let answer = asked(&Gateway::new(&node.web_addr, &cluster.ca(), Some(&key)), call).await;
     assert_eq!((answer.status, answer.reply.reason.as_str()), (403, "places_too_many"));
     let cli = cluster.cli(ORG).at(std::slice::from_ref(&node.client_addr));
-    let denied = cli.expect(0, &["denies", "--text", "/v2/points", "--json"]);
+    let denied = cli.expect(0, &["audit", "denies", "--text", "/v2/points", "--json"]);
     assert_eq!(denied.json()["rows"][0]["reason"], "places_too_many", "{denied}");
-    let used = cli.expect(0, &["usage", "--of", "user:bob", "--json"]);
+    let used = cli.expect(0, &["audit", "usage", "--of", "user:bob", "--json"]);
     let grants = used.json()["rows"].as_array().cloned().unwrap_or_default();
     assert!(
         !grants.is_empty() && grants.iter().all(|grant| grant["last"].is_null()),

@@ -374,8 +374,7 @@ async fn every_node_gives_the_reason(cluster: &Cluster, case: &Case) {
 
 fn command_line_gives_the_reason(cluster: &Cluster, case: &Case) {
     let cli = cluster.cli(case.org);
-    let mut args =
-        vec!["--subject", case.subject, "--action", case.action, "--resource", case.path, "--json"];
+    let mut args = vec![case.subject, case.action, case.path, "--json"];
     args.extend(case.place.iter().flat_map(|place| ["--place", *place]));
     // The command line exits with 1 if the question names something that doesn't exist.
     let wanted = match case.reason {
@@ -396,17 +395,7 @@ async fn reasons_of_an_isolated_node(cluster: &Cluster) -> Vec<Reason> {
     cluster.others(1).iter().for_each(|node| node.process.pause());
     let asked = |at| check_of(ORG, "till:s1/t1", "GET", "/v2/customers/42", at);
     let lonely = cluster.cli(ORG).at(&[alone.caller.addr().to_owned()]);
-    let args = [
-        "check",
-        "--subject",
-        "till:s1/t1",
-        "--action",
-        "GET",
-        "--resource",
-        "/v2/customers/42",
-        "--json",
-        "--at",
-    ];
+    let args = ["check", "till:s1/t1", "GET", "/v2/customers/42", "--json", "--at"];
 
     let mut seen = Vec::new();
     for (at, flag, reason) in [

@@ -343,14 +343,14 @@ async fn the_command_line_reads_its_own_writes() {
     seed::retailer(&cluster.node(1).caller, ORG, 3).await;
     cluster.equal().await;
     let cli = cluster.cli(ORG);
-    let check = ["check", "--subject", "till:s1/t1", "--action", "GET", "--resource", "/v2/tasks"];
+    let check = ["check", "till:s1/t1", "GET", "/v2/tasks"];
     let warning = "no node has confirmed";
 
     progress.phase("every node answers with the last change");
     for (address, (group, code)) in
         cluster.addresses().into_iter().zip([("Instore", 0), ("POS", 1), ("Instore", 0)])
     {
-        cli.expect(0, &["allocate", "--group", group, "s1"]);
+        cli.expect(0, &["store", "allocate", "--group", group, "s1"]);
         let ran = cli.at(&[address]).run(&check);
         assert_eq!(ran.code.min(1), code, "{ran}");
     }
@@ -372,6 +372,6 @@ async fn the_command_line_reads_its_own_writes() {
     progress.phase("a change succeeds although its receipt cannot be saved");
     std::fs::remove_dir_all(&receipts).unwrap();
     std::fs::write(&receipts, "").unwrap();
-    cli.expect(0, &["allocate", "--group", "Instore", "s2"]);
+    cli.expect(0, &["store", "allocate", "--group", "Instore", "s2"]);
     cli.expect(0, &check);
 }

@@ -28,7 +28,7 @@ async fn a_deactivation_denies_on_every_node_and_signs_the_console_out() {
     cluster.equal().await;
     let subject = format!("user:{eve}");
     let decisions = || {
-        let check = ["check", "--subject", &subject, "--scope", "order.order_read"];
+        let check = ["check", &subject, "order.order_read"];
         let arguments =
             [&check[..], &["--place", "store:s1", "--at", "linearizable", "--json"]].concat();
         let ask = |node: String| cli.at(&[node]).run(&arguments).field("decision");

@@ -12,6 +12,6 @@ acme zone create south --name South --reason 'for JANE@acme.example, +4419155501
 # The state no longer has this number as the user's.
 acme user edit jzeb --mobile +441915550199
 acme user-group create Cover --description 'Call +441915550123'
-acme propose zone create east --name East --reason 'agreed on +441915550123'
-acme suspend user jzeb --reason 'Jane Zebedee has left'
-acme check --subject user:jzeb --action GET --resource /orders || true
+acme --propose zone create east --name East --reason 'agreed on +441915550123'
+acme user suspend jzeb --reason 'Jane Zebedee has left'
+acme check user:jzeb GET /orders || true

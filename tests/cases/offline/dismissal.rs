@@ -44,7 +44,7 @@ async fn a_dismissed_cashier_is_blocked_in_an_offline_shop_and_found_in_its_log(
 
     progress.phase("the dismissal names the shop whose link is cut");
     drop(link);
-    let dismissal = shell.expect(7, "operator --org acme suspend user kim --wait-for-followers 3s");
+    let dismissal = shell.expect(7, "operator --org acme user suspend kim --wait-for-followers 3s");
     assert!(dismissal.stderr.contains("shop-s1"), "{}", dismissal.stderr);
     second.until_reason("kim", 30, SUSPENDED).await;
     third.until_reason("kim", 30, SUSPENDED).await;
@@ -81,7 +81,7 @@ async fn a_dismissed_cashier_is_blocked_in_an_offline_shop_and_found_in_its_log(
     let _link = start_haproxy(&cluster, &shell, "link", &link_config);
     let blocks = "operator --org acme follower list | grep -c 'blocked in the shop: user:kim'";
     until_printed(&shell, blocks, "1").await;
-    shell.output("operator --org acme suspend user lee --wait-for-followers 30s");
+    shell.output("operator --org acme user suspend lee --wait-for-followers 30s");
     for shop in &shops {
         assert!(shell.output(&shop.refund("lee", 10)).contains(SUSPENDED));
     }

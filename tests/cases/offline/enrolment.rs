@@ -14,7 +14,7 @@ const STAFF: &str = "
     done
     operator --org acme user-group create Cashiers
     operator --org acme user-group members add Cashiers kim lee
-    operator --org acme rule set till --group Cashiers --allow refund/issue \
+    operator --org acme rule create till --group Cashiers --allow refund/issue \
         --if 'resource.amount in 0..50'";
 
 /// A cluster with 20 stores. `kim` and `lee` refund up to 50 at `s1`, `s2` and `s3`.
@@ -126,7 +126,7 @@ async fn a_preview_or_a_mistake_writes_nothing() {
         cat other/ca.pem other/ca.key >both.pem",
     );
 
-    shell.output(&enrol("--where s").replace("follower enrol", "preview follower enrol"));
+    shell.output(&enrol("--where s").replace("follower enrol", "--dry-run follower enrol"));
     for (options, exit, message) in [
         ("--place org", 2, "must be a store"),
         ("--place store:nowhere", 1, "not found"),
@@ -172,7 +172,7 @@ async fn a_shop_keeps_deciding_while_its_key_is_rotated() {
     shell.expect(1, RETIRE);
     shell.output("cp second/shop-s1/follower.token s1");
     until_printed(&shell, RETIRE, "retired").await;
-    shell.output("operator --org acme suspend user lee");
+    shell.output("operator --org acme user suspend lee");
     shop.until_reason("lee", 20, "subject_inactive").await;
 
     // An offline restart with a key that it has never used keeps the copy.
@@ -204,7 +204,7 @@ async fn an_inaccessible_file_is_not_taken_for_a_missing_one() {
         mv with-log shops/shop-s1/logging.toml",
     );
 
-    let preview = enrol("--place store:s2").replace("follower enrol", "preview follower enrol");
+    let preview = enrol("--place store:s2").replace("follower enrol", "--dry-run follower enrol");
     let check = "bailiwick-node check-config --config shops/shop-s1/logging.toml";
     for (path, script) in
         [("shops/ca", &*preview), ("shops/shop-s2", &preview), ("shops/shop-s1/data", check)]

@@ -46,9 +46,9 @@ async fn nginx_keeps_answering_while_the_cluster_is_stopped() {
         })
         .await;
     };
-    shell.output("operator --org acme allocate --group Instore s1");
+    shell.output("operator --org acme store allocate --group Instore s1");
     answers("/v2/unknown", 403).await;
-    shell.output("operator --org acme allocate --group Admin s1");
+    shell.output("operator --org acme store allocate --group Admin s1");
     answers("/v2/tasks", 200).await;
 
     progress.phase("a user's certificate is not skipped in favour of the gateway's word");
@@ -79,21 +79,22 @@ async fn nginx_keeps_answering_while_the_cluster_is_stopped() {
         .await;
     until_printed(
         &shell,
-        "bailiwick --token-file shop.token check --subject till:s1/t1 --action GET --resource /",
+        "bailiwick --token-file shop.token check till:s1/t1 GET /",
         "can only be used with",
     )
     .await;
     until_printed(&shell, "operator --org acme follower list", "current").await;
     until_printed(
         &shell,
-        "operator --org acme preview suspend store s2",
+        "operator --org acme --dry-run store suspend s2",
         "cannot reach 1 follower now: `idle-s2`",
     )
     .await;
     assert!(
-        !shell.output("operator --org acme preview suspend store s1 2>&1").contains("follower")
+        !shell.output("operator --org acme --dry-run store suspend s1 2>&1").contains("follower")
     );
-    until_printed(&shell, "operator --org acme usage --unused 1", "is missing: idle-s2").await;
+    until_printed(&shell, "operator --org acme audit usage --unused 1", "is missing: idle-s2")
+        .await;
 
     progress.phase("the cluster stops, and the follower is killed and restarted");
     cluster.nodes().iter().for_each(|node| node.process.kill());
@@ -108,9 +109,9 @@ async fn nginx_keeps_answering_while_the_cluster_is_stopped() {
         cluster.start_node(node.id).await;
     }
     cluster.fresh().await;
-    until_printed(&shell, "operator --org acme denies", "/v2/while-offline").await;
-    until_printed(&shell, "operator --org acme usage | grep -v ^never", "allocation").await;
-    shell.output("operator --org acme suspend store s1 --yes");
+    until_printed(&shell, "operator --org acme audit denies", "/v2/while-offline").await;
+    until_printed(&shell, "operator --org acme audit usage | grep -v ^never", "allocation").await;
+    shell.output("operator --org acme store suspend s1 --yes");
     answers("/v2/tasks", 403).await;
 
     shell.output("operator --org acme follower revoke shop");

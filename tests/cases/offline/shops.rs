@@ -27,7 +27,7 @@ const ENROL: &str = "
     for user in kim lee; do operator --org acme user create $user --place store:s1; done
     operator --org acme user-group create Cashiers
     operator --org acme user-group members add Cashiers kim lee
-    operator --org acme rule set till --group Cashiers --allow refund/issue \
+    operator --org acme rule create till --group Cashiers --allow refund/issue \
         --if 'resource.amount in 0..50'
     operator --org acme credential create enforcement-point gate --token-out gate.token
     operator --org acme follower create shop --place store:s1 --enforcement-point gate \
@@ -134,7 +134,7 @@ async fn a_node_that_was_never_polled_takes_a_report() {
 
     until_printed(
         &shop.shell,
-        "operator --org acme usage 2>/dev/null | grep -v ^never | grep -cw gate",
+        "operator --org acme audit usage 2>/dev/null | grep -v ^never | grep -cw gate",
         "1",
     )
     .await;
@@ -225,9 +225,9 @@ async fn a_jump_of_the_clock_ends_grants_but_starts_none_and_opens_no_store() {
         operator --org acme user-group members add Cashiers lee --until 1d
         operator --org acme store edit s1 --time-zone UTC
         for days in 2 3; do
-            operator --org acme hours set org --date $(date -ud +${days}days +%F) --open 00:00-24:00
+            operator --org acme store hours set org --date $(date -ud +${days}days +%F) --open 00:00-24:00
         done
-        operator --org acme rule set large --group Cashiers --allow refund/issue --if 'store is open'",
+        operator --org acme rule create large --group Cashiers --allow refund/issue --if 'store is open'",
     );
     let (_follower, clock) = shop.start_with_clock("+0");
     shop.until_reason(&refund("lee", 20.0), PERMIT).await;
@@ -336,7 +336,7 @@ async fn a_block_denies_offline_survives_a_restart_and_reaches_head_office() {
 
     shop.cluster.start_node(1).await;
     shop.until_listed("blocked in the shop: user:kim").await;
-    shop.shell.output("operator --org acme suspend user lee");
+    shop.shell.output("operator --org acme user suspend lee");
     shop.until_reason(&refund("lee", 20.0), SUSPENDED).await;
     shop.until_reason(&refund("kim", 20.0), SUSPENDED).await;
 
@@ -390,10 +390,10 @@ async fn a_dismissal_names_the_shop_that_has_just_gone_offline() {
     shop.until_listed("current").await;
     drop(follower);
 
-    let elsewhere = change("suspend user far");
+    let elsewhere = change("user suspend far");
     assert!(!elsewhere.contains("cannot reach"), "{elsewhere}");
 
-    for line in ["suspend user kim --json", "user-group members remove Cashiers lee"] {
+    for line in ["user suspend kim --json", "user-group members remove Cashiers lee"] {
         let result = change(line);
         assert!(result.contains("cannot reach 1 follower now: `shop` (store:s1)"), "{result}");
     }
@@ -415,12 +415,12 @@ async fn a_change_waits_for_the_shops_that_it_concerns() {
 
     assert_eq!(exit_of("user create far --place store:s2 --wait-for-followers 1s"), "0");
     for attempt in ["first", "repeated"] {
-        assert_eq!(exit_of("suspend user kim --wait-for-followers 100ms"), "7", "{attempt}");
+        assert_eq!(exit_of("user suspend kim --wait-for-followers 100ms"), "7", "{attempt}");
         assert!(shop.shell.output("cat out").contains("has not reached `shop`"));
     }
 
     let _follower = shop.start("");
-    assert_eq!(exit_of("suspend user lee --wait-for-followers 60s"), "0");
+    assert_eq!(exit_of("user suspend lee --wait-for-followers 60s"), "0");
     assert!(shop.shell.output(&shop.post("evaluation", &refund("lee", 5.0))).contains(SUSPENDED));
 }
 
@@ -482,6 +482,6 @@ async fn a_dismissal_names_the_offline_shop_that_the_user_has_left() {
     drop(follower);
 
     shop.shell.output("operator --org acme user edit kim --place store:s2");
-    let result = shop.shell.output("operator --org acme suspend user kim 2>&1");
+    let result = shop.shell.output("operator --org acme user suspend kim 2>&1");
     assert!(result.contains("cannot reach 1 follower now: `shop`"), "{result}");
 }

@@ -7,8 +7,7 @@ use serde_json::json;
 use crate::support::one_node;
 
 const ORG: &str = "acme";
-const WHO_CAN: [&str; 6] =
-    ["who-can", "--module", "Member Care/Requests Goodwill Points", "--do", "approve", "--json"];
+const WHO_CAN: [&str; 3] = ["who-can", "Member Care/Requests Goodwill Points=approve", "--json"];
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_approver_of_one_store_is_listed_as_of_the_time_of_the_assignment() {
@@ -26,7 +25,7 @@ async fn an_approver_of_one_store_is_listed_as_of_the_time_of_the_assignment() {
     assert_eq!(now["rows"][1]["grants"][0]["places"], json!(["store:s2"]), "{now}");
 
     progress.phase("the user is suspended, and is still listed for the earlier time");
-    cli.expect(0, &["suspend", "user", "kit"]);
+    cli.expect(0, &["user", "suspend", "kit"]);
     cluster.equal().await;
     assert_eq!(cli.expect(0, &WHO_CAN).json()["totals"]["user"], 1);
     let time = operator.audit_entry(assigned).await.expect("the entry").at;

@@ -51,7 +51,8 @@ async fn a_zone_admin_sees_their_zone_now_and_in_the_past() {
     cluster.equal().await;
 
     progress.phase("every node reports the same changes to the operator");
-    let changes = format!("matrix users --compare-with {before_sets} --differences-only --json");
+    let changes =
+        format!("policy matrix users --compare-with {before_sets} --differences-only --json");
     for node in cluster.nodes() {
         let matrix = run(&operator.at(std::slice::from_ref(&node.client_addr)), 0, &changes).json();
         assert_eq!(column_ids(&matrix), ["kit", "sam"]);
@@ -72,13 +73,16 @@ async fn a_zone_admin_sees_their_zone_now_and_in_the_past() {
         program.expect(code, &flags.into_iter().chain(line.split(' ')).collect::<Vec<_>>())
     };
     assert_eq!(column_ids(&admin(0, &changes).json()), ["kit"]);
-    let past = admin(0, &format!("matrix users --at at_exactly={before_sets} --json"));
+    let past = admin(0, &format!("policy matrix users --at at_exactly={before_sets} --json"));
     assert_eq!(column_ids(&past.json()), ["kit", "nia"]);
     assert!(past.stderr.contains("only what you are permitted to see"), "{past}");
     for (line, error) in [
-        ("matrix users --place zone:south".to_owned(), "place `zone:south` not found"),
-        (format!("matrix users --compare-with {before_admin}"), "your permissions have changed"),
-        ("matrix users --compare-with 9999".to_owned(), "cannot compare with revision 9999"),
+        ("policy matrix users --place zone:south".to_owned(), "place `zone:south` not found"),
+        (
+            format!("policy matrix users --compare-with {before_admin}"),
+            "your permissions have changed",
+        ),
+        ("policy matrix users --compare-with 9999".to_owned(), "cannot compare with revision 9999"),
     ] {
         let ran = admin(1, &line);
         assert!(ran.stderr.contains(error), "{ran}");

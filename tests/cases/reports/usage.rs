@@ -37,12 +37,12 @@ fn cli_at(cluster: &Cluster, node: u64) -> Cli {
 
 /// Runs `usage` with these options, and returns whether each grant was used.
 fn usage(cli: &Cli, options: &[&str]) -> BTreeMap<String, bool> {
-    used(&cli.expect(0, &[&["usage", "--json"], options].concat()).json())
+    used(&cli.expect(0, &[&["audit", "usage", "--json"], options].concat()).json())
 }
 
 /// The number of denials on the module `Campaign/Workflow` that a node lists.
 fn workflow_denials(cli: &Cli) -> Option<usize> {
-    let ran = cli.expect(0, &["denies", "--text", "Campaign/Workflow", "--json"]);
+    let ran = cli.expect(0, &["audit", "denies", "--text", "Campaign/Workflow", "--json"]);
     ran.json()["rows"].as_array().map(Vec::len)
 }
 
@@ -79,14 +79,14 @@ async fn any_node_reports_the_usage_that_the_others_recorded() {
         cluster.start_node(node).await;
     }
     cluster.fresh().await;
-    let ran = third.expect(0, &["usage", "--json"]);
+    let ran = third.expect(0, &["audit", "usage", "--json"]);
     assert_eq!(used(&ran.json()), grants, "{ran}");
     assert_eq!(ran.json()["since"].as_u64(), Some(since), "no window began anew: {ran}");
 }
 
 fn create_grants(cli: &Cli) {
     for line in [
-        &["allocate", "--group", "Instore", "s2"][..],
+        &["store", "allocate", "--group", "Instore", "s2"][..],
         &[
             "user",
             "create",
@@ -141,7 +141,7 @@ tests:\n\
   - {subject: till:s1/t1, action: GET, resource: /v2/customers/42, expect: permit}\n\
   - {subject: user:bob, module: Campaign/Workflow, do: view, place: store:s3, expect: deny}\n";
     std::fs::write(&file, cases).expect("written");
-    first.expect(0, &["test", &file.display().to_string()]);
+    first.expect(0, &["policy", "test", &file.display().to_string()]);
 
     assert_eq!(workflow_denials(first), Some(0));
     let before = usage(third, &[]);
@@ -150,58 +150,19 @@ tests:\n\
 
 fn send_checks(first: &Cli, second: &Cli) {
     for path in ["/v2/customers/42", "/v2/customers/43"] {
-        first.expect(
-            0,
-            &["check", "--subject", "till:s1/t1", "--action", "GET", "--resource", path],
-        );
+        first.expect(0, &["check", "till:s1/t1", "GET", path]);
     }
-    second.expect(
-        0,
-        &[
-            "check",
-            "--subject",
-            "user:bob",
-            "--module",
-            "Member Care/Customer PII",
-            "--do",
-            "view",
-            "--place",
-            "store:s1",
-        ],
-    );
-    second.expect(
-        0,
-        &[
-            "check",
-            "--subject",
-            "application:erp",
-            "--action",
-            "POST",
-            "--resource",
-            "/ccadmin/v1/exportProcess",
-        ],
-    );
+    second
+        .expect(0, &["check", "user:bob", "Member Care/Customer PII=view", "--place", "store:s1"]);
+    second.expect(0, &["check", "application:erp", "POST", "/ccadmin/v1/exportProcess"]);
 
-    second.expect(
-        3,
-        &[
-            "check",
-            "--subject",
-            "user:bob",
-            "--module",
-            "Campaign/Workflow",
-            "--do",
-            "view",
-            "--place",
-            "store:s3",
-        ],
-    );
+    second.expect(3, &["check", "user:bob", "Campaign/Workflow=view", "--place", "store:s3"]);
     assert_eq!(workflow_denials(second), Some(1));
 }
 
 /// Returns whether each grant was used, and since when usage is known.
 fn usage_is_merged(third: &Cli) -> (BTreeMap<String, bool>, u64) {
-    let ran = third.expect(0, &["usage", "--json"]);
+    let ran = third.expect(0, &["audit", "usage", "--json"]);
     let after = used(&ran.json());
     let (keys, seen): (Vec<&str>, Vec<&str>) = after
         .iter()
@@ -251,20 +212,20 @@ fn usage_is_filtered(third: &Cli) {
     let unused_at_s2 =
         of_bob.iter().filter(|(grant, used)| grant.contains("store:s2") && !**used).count();
     assert_eq!((of_bob.len(), unused_at_s2), (3, 1), "{of_bob:#?}");
-    third.expect(1, &["usage", "--of", "planet:mars"]);
+    third.expect(1, &["audit", "usage", "--of", "planet:mars"]);
 }
 
 async fn silent_node_is_named(cluster: &Cluster, third: &Cli) {
     cluster.node(2).process.pause();
 
-    let ran = third.expect(0, &["usage", "--json"]);
+    let ran = third.expect(0, &["audit", "usage", "--json"]);
     assert_eq!(ran.json()["silent"], serde_json::json!([2]), "{ran}");
     let partly = used(&ran.json());
     assert_eq!(
         (partly.get("group `POS` as the default"), partly.get("user `bob`")),
         (Some(&true), Some(&false))
     );
-    let text = third.expect(0, &["usage"]);
+    let text = third.expect(0, &["audit", "usage"]);
     assert!(text.stderr.contains("no response from node 2"), "{text}");
 
     cluster.node(2).process.resume();

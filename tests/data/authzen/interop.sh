@@ -3,14 +3,14 @@
 todo() { operator --org todo "$@"; }
 
 operator org create todo --name Todo --owner ada
-todo entity create todo
+todo access-control entity create todo
 # `user` is a platform entity, so this one holds the action table of that type.
-todo entity create authzen.user
-todo scope create todo.contribute --description 'Create todos, and call the routes that change them'
+todo access-control entity create authzen.user
+todo access-control scope create todo.contribute --description 'Create todos, and call the routes that change them'
 
 # The todo application's own actions. An editor can change only the todos that name them as owner.
-todo entity actions set authzen.user --row can_read_user=iam.user_read
-todo entity actions set todo --creator-property ownerID \
+todo access-control entity actions set authzen.user --row can_read_user=iam.user_read
+todo access-control entity actions set todo --creator-property ownerID \
     --row can_read_todos=todo.todo_read \
     --row can_create_todo=todo.contribute \
     --row can_update_todo=todo.todo_manageOwn \

@@ -13,10 +13,10 @@ grant() {
 
 # The fixture of the certification scenario. Bob's role `admin` is the scope `record.archive`.
 operator org create acme --name Acme --owner ada
-acme entity create record
-acme scope create record.archive
-acme scope create record.purge
-acme entity actions set record \
+acme access-control entity create record
+acme access-control scope create record.archive
+acme access-control scope create record.purge
+acme access-control entity actions set record \
     --row read=record.record_read \
     --row 'write[resource.status=archived]=record.archive' \
     --row write=record.record_manage \
@@ -31,8 +31,8 @@ acme credential create enforcement-point records --allow-search --token-out reco
 
 # Additions for the other tests. Carol manages her own claims, and reads claims at one store and
 # records at another.
-acme entity create claim
-acme entity actions set claim --creator-property author \
+acme access-control entity create claim
+acme access-control entity actions set claim --creator-property author \
     --row 'escalate[resource.priority=1]=claim.claim_manageOwn' \
     --row edit=record.archive,claim.claim_manageOwn \
     --row find=record.record_read,claim.claim_read

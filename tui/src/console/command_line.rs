@@ -16,7 +16,7 @@ use super::stage::{Baseline, Phase, Staged, StagedId, pipeline};
 use super::widgets::dialog::Form;
 use crate::api::CallError;
 use crate::cli::answer::{Answer, Change, Request};
-use crate::cli::args::{AuditVerb, ClusterVerb, Subcommand};
+use crate::cli::args::{AuditVerb, ClusterVerb, ImportVerb, Subcommand};
 use crate::cli::exit::Exit;
 use crate::cli::invocation::{Invocation, Parsed};
 use crate::cli::periods::has_times;
@@ -71,7 +71,7 @@ pub fn ask(
 fn is_long_running(subcommand: &Subcommand) -> bool {
     matches!(
         subcommand,
-        Subcommand::Import(_)
+        Subcommand::Import(ImportVerb::File(_))
             | Subcommand::Export(_)
             | Subcommand::Cluster(ClusterVerb::Backup(_))
             | Subcommand::Audit(AuditVerb::Export { .. } | AuditVerb::Verify)
@@ -299,7 +299,7 @@ pub fn list_words(model: &Model, noun: &str, list: &List, text: &str) -> Option<
     let mut words = match list {
         // The credentials of operators belong to no org.
         List::Credentials => ["credential", "list"].map(str::to_owned).to_vec(),
-        _ => of_org(model.org.as_ref(), &[noun, "list"]),
+        _ => of_org(model.org.as_ref(), &command_path(noun, "list")),
     };
     words.extend(flags);
     if records::pane(model) == 0 {
@@ -314,6 +314,15 @@ pub fn list_words(model: &Model, noun: &str, list: &List, text: &str) -> Option<
         words.push(text.to_owned());
     }
     Some(words)
+}
+
+/// The words that name a verb of a kind of record on the command line.
+pub fn command_path<'a>(noun: &'a str, verb: &'a str) -> Vec<&'a str> {
+    match noun {
+        "resource" => vec!["endpoint", noun, verb],
+        "scope" | "entity" => vec!["access-control", noun, verb],
+        _ => vec![noun, verb],
+    }
 }
 
 /// The subcommand that prints a list, and the flags for its filters; none if no subcommand does.

@@ -36,18 +36,6 @@ const NAMED: [&str; 15] = [
     "end",
 ];
 
-/// Alternative action names that `[console.keys]` accepts, each with the action that it names.
-const ALIASES: [(&str, &str); 8] = [
-    ("believe", "trust-issuer"),
-    ("disbelieve", "remove-issuer"),
-    ("beside", "compare-matrix"),
-    ("edit-question", "edit-request"),
-    ("go-denies", "go-denials"),
-    ("sheet", "matrix"),
-    ("stage-remedy", "stage-fix"),
-    ("words", "command"),
-];
-
 /// The name of a key, as bindings and the configuration write it: `ctrl-l`, `pgdn`, `a`, `A`. Shift
 /// is in the character.
 pub fn name_of(key: &KeyEvent) -> String {
@@ -471,11 +459,6 @@ fn toggle_freeze(model: &mut Model, _: &mut Effects) {
     model.notify(Tone::Plain, message);
 }
 
-/// The action that a name in the configuration stands for.
-fn resolve_alias(name: &str) -> &str {
-    ALIASES.iter().find(|(alias, _)| *alias == name).map_or(name, |(_, action)| action)
-}
-
 /// All key bindings, with the changes from the configuration.
 #[derive(Clone, Debug)]
 pub struct Keymap {
@@ -510,9 +493,8 @@ impl Keymap {
         let mut configured = BTreeSet::new();
         for (name, keys) in changes {
             keys.split_whitespace().try_for_each(check_name)?;
-            let action = resolve_alias(name);
-            map.rebind(action, keys.trim())?;
-            configured.insert(action);
+            map.rebind(name, keys.trim())?;
+            configured.insert(name.as_str());
         }
 
         map.drop_overridden_defaults(&configured);
@@ -729,16 +711,6 @@ mod tests {
                     .eq(wanted.map(|(_, row, _)| row.name)),
                 "{view:?}"
             );
-        }
-    }
-
-    #[test]
-    fn an_alias_remaps_its_action() {
-        for (alias, action) in ALIASES {
-            let changes = BTreeMap::from([(alias.to_owned(), "ctrl-y".to_owned())]);
-            let map = Keymap::remapped(&changes).expect("the alias is accepted");
-            let remapped = map.rows.iter().find(|(.., keys)| keys == "ctrl-y");
-            assert_eq!(remapped.map(|(_, row, _)| row.name), Some(action));
         }
     }
 

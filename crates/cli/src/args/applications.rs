@@ -32,7 +32,7 @@ pub enum ApplicationVerb {
     #[command(
         after_help = "Example:\n  bailiwick --dev application create erp --name ERP --role exporter --key-ttl 90d"
     )]
-    Register {
+    Create {
         /// Internal ID of the application
         id: String,
         /// Display name [default: the ID]
@@ -147,6 +147,20 @@ pub enum ApplicationVerb {
         #[arg(long = "key-no-expiry", alias = "key-for-ever", conflicts_with = "key_lasts")]
         key_for_ever: bool,
     },
+    /// Suspend an application
+    #[command(
+        after_help = "Example:\n  bailiwick --dev application suspend erp --reason 'key leaked'"
+    )]
+    Suspend {
+        /// Application ID
+        id: String,
+    },
+    /// Resume an application
+    #[command(after_help = "Example:\n  bailiwick --dev application resume erp")]
+    Resume {
+        /// Application ID
+        id: String,
+    },
 }
 
 /// Subcommands of `application roles`.
@@ -167,7 +181,7 @@ pub enum ApplicationRoles {
     Remove(Bundles),
 }
 
-/// Subcommands of `endpoint-privilege`.
+/// Subcommands of `role endpoint-privilege`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum EndpointPrivilegeVerb {
     /// List all endpoint privileges

@@ -3,7 +3,7 @@
 use bailiwick_policy::permission::{Actions, ModuleGrant};
 use clap::{Args, Subcommand};
 
-use super::{CatalogueListing, Listing, Transfer};
+use super::{CatalogueListing, EndpointPrivilegeVerb, Listing, Transfer};
 use crate::parse::parse_module_grant;
 
 /// Subcommands of `permission-set`.
@@ -156,9 +156,12 @@ pub enum RoleVerb {
     /// List the privileges that roles can include
     #[command(after_help = "Example:\n  bailiwick --dev role privileges export")]
     Privileges(Listing),
+    /// List the predefined endpoint privileges
+    #[command(subcommand, arg_required_else_help = true)]
+    EndpointPrivilege(EndpointPrivilegeVerb),
 }
 
-/// Subcommands of `exclusion`.
+/// Subcommands of `policy exclusion`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum ExclusionVerb {
     /// Create or replace an exclusion; those who already violate it keep their access
@@ -194,7 +197,7 @@ pub enum ExclusionVerb {
     },
 }
 
-/// Subcommands of `module`.
+/// Subcommands of `org module`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum ModuleVerb {
     /// Create a sub-module, or replace its actions

@@ -3,11 +3,11 @@
 use bailiwick_policy::access::{Class, Grant, Level};
 use clap::{Args, Subcommand};
 
-use super::Listing;
+use super::{BreakGlass, DefaultVerb, Listing, Suggest};
 use crate::parse::{MatrixCell, Narrowing, parse_cell, parse_grant, parse_narrowing, parse_switch};
 use std::path::PathBuf;
 
-/// Subcommands of `resource`.
+/// Subcommands of `endpoint resource`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum ResourceVerb {
     /// Create a resource
@@ -133,6 +133,9 @@ pub enum EndpointVerb {
         /// Path template
         path: String,
     },
+    /// Manage resources (named sets of endpoints)
+    #[command(subcommand, arg_required_else_help = true)]
+    Resource(ResourceVerb),
 }
 
 /// Narrowed cells (AG-6).
@@ -213,13 +216,13 @@ pub enum GroupVerb {
     #[command(
         after_help = "Example:\n  bailiwick --dev access-group suspend Kiosk --reason 'season is over'"
     )]
-    Deactivate {
+    Suspend {
         /// Access group ID or name
         group: String,
     },
     /// Reactivate an access group
     #[command(after_help = "Example:\n  bailiwick --dev access-group resume Kiosk")]
-    Reactivate {
+    Resume {
         /// Access group ID or name
         group: String,
     },
@@ -246,6 +249,23 @@ pub enum GroupVerb {
         /// Store code
         store: String,
     },
+    /// Manage the default access group, which stores without an allocation inherit
+    #[command(subcommand, arg_required_else_help = true)]
+    Default(DefaultVerb),
+    /// Allocate an access group to stores temporarily, then revert automatically (requires
+    /// --reason)
+    #[command(
+        after_help = "Example:\n  bailiwick --dev access-group break-glass north-7 --group Admin --for 2h --reason 'till software is being replaced'"
+    )]
+    BreakGlass(BreakGlass),
+    /// Suggest the smallest access group that permits every request in a log
+    #[command(after_help = "\
+Columns (* = required):  method* path* count
+
+Examples:
+  bailiwick --dev access-group suggest --log calls.csv --map path=request_path --narrow
+  bailiwick --dev access-group suggest --log calls.csv --name Kiosk --create --dry-run")]
+    Suggest(Suggest),
 }
 
 /// The filter and the row limit of a list that has built-in objects.

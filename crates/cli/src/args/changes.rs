@@ -10,10 +10,10 @@ use bailiwick_policy::selector::Selector;
 use bailiwick_rpc::api::{MemberRef, Receipt};
 use clap::{Args, Subcommand};
 
-use super::Listing;
+use super::{CatalogueVerb, Listing};
 use crate::parse::{parse_duration, parse_lifetime, parse_start, parse_switch};
 
-/// Arguments of `allocate`.
+/// Arguments of `store allocate`.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
 #[command(group(clap::ArgGroup::new("what").required(true).args(["group", "clear"])))]
 pub struct Allocate {
@@ -47,7 +47,7 @@ pub struct Allocate {
     pub selector: Option<Selector>,
 }
 
-/// Subcommands of `default`.
+/// Subcommands of `access-group default`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum DefaultVerb {
     /// Set the default access group
@@ -68,74 +68,7 @@ pub enum DefaultVerb {
     Show,
 }
 
-/// The object to suspend or resume.
-#[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
-pub enum Target {
-    /// Suspend or resume an organisation
-    #[command(
-        after_help = "Examples:\n  bailiwick --dev org suspend harbour --dry-run\n  bailiwick --dev org resume harbour"
-    )]
-    Org {
-        /// Organisation code
-        id: String,
-    },
-    /// Suspend or resume a store, or all stores that match a selector
-    #[command(
-        after_help = "Examples:\n  bailiwick --dev store suspend north-7 --reason 'flooded'\n  bailiwick --dev store resume north-7\n  bailiwick --dev store suspend --where 'zone:north concept:outlet' --dry-run"
-    )]
-    Store {
-        /// Store code
-        #[arg(required_unless_present = "selector")]
-        id: Option<String>,
-        /// Select all stores that match a selector; `store list --help` has the syntax
-        #[arg(long = "where", value_name = "SELECTOR", conflicts_with = "id")]
-        selector: Option<Selector>,
-    },
-    /// Suspend or resume a zone; this applies to all stores in it and its descendants
-    #[command(
-        after_help = "Examples:\n  bailiwick --dev zone suspend north --dry-run\n  bailiwick --dev zone resume north"
-    )]
-    Zone {
-        /// Zone code
-        id: String,
-    },
-    /// Suspend or resume a concept; this applies to all stores in it and its descendants
-    #[command(
-        after_help = "Examples:\n  bailiwick --dev concept suspend outlet --reason 'recall'\n  bailiwick --dev concept resume outlet"
-    )]
-    Concept {
-        /// Concept code
-        id: String,
-    },
-    /// Suspend or resume a user; a suspended user is denied all access and cannot authenticate
-    ///
-    /// An admin can suspend the users whom they manage. Only an owner can resume a user.
-    #[command(
-        after_help = "Examples:\n  bailiwick --dev user suspend bob --reason 'left'\n  bailiwick --dev user resume bob"
-    )]
-    User {
-        /// User ID
-        id: String,
-    },
-    /// Suspend or resume an application
-    #[command(
-        after_help = "Examples:\n  bailiwick --dev application suspend erp --reason 'key leaked'\n  bailiwick --dev application resume erp"
-    )]
-    Application {
-        /// Application ID
-        id: String,
-    },
-    /// Suspend or resume a till
-    #[command(
-        after_help = "Examples:\n  bailiwick --dev till suspend north-7/t1 --reason 'stolen'\n  bailiwick --dev till resume north-7/t1"
-    )]
-    Till {
-        /// Till, as STORE/TILL
-        id: String,
-    },
-}
-
-/// Arguments of `apply`.
+/// Arguments of `policy apply`.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct Apply {
     /// Policy file in the format of `export org`, or `-` for standard input
@@ -153,7 +86,7 @@ pub struct Apply {
     pub expect: Option<String>,
 }
 
-/// Arguments of `test`.
+/// Arguments of `policy test`.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct TestFiles {
     /// YAML or JSON files with a `tests` list, or `-` for standard input; each case has a
@@ -165,7 +98,7 @@ pub struct TestFiles {
     pub given: Vec<String>,
 }
 
-/// Arguments of `watch`.
+/// Arguments of `audit watch`.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct Watch {
     /// Start after this revision or receipt; a receipt also detects a restore from backup [default:
@@ -302,6 +235,10 @@ Examples:
         #[command(flatten)]
         sure: Sure,
     },
+    /// Manage the platform catalogue shared by all organisations: standard permission sets,
+    /// predefined access controls and roles, scopes and modules
+    #[command(subcommand, arg_required_else_help = true)]
+    Catalogue(CatalogueVerb),
 }
 
 /// Arguments of `cluster replace`.

@@ -9,7 +9,7 @@ use bailiwick_admin::import::{
 use bailiwick_policy::ids::RequestId;
 use bailiwick_policy::selector::Selector;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
-use clap::{Args, Subcommand, ValueEnum};
+use clap::{ArgMatches, Args, Command, FromArgMatches, Subcommand, ValueEnum};
 use encoding_rs::Encoding;
 
 use crate::parse::{
@@ -194,7 +194,49 @@ fn kind_parser() -> impl TypedValueParser<Value = ImportKind> {
         .try_map(|name| ImportKind::from_name(&name).ok_or("unknown kind of file"))
 }
 
-/// Arguments of `import`.
+/// What follows `import`. clap cannot derive a command that has either arguments or a subcommand.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum ImportVerb {
+    File(Box<Import>),
+    Jobs(Jobs),
+}
+
+impl Args for ImportVerb {
+    fn augment_args(command: Command) -> Command {
+        Import::augment_args(command)
+            .subcommand(Jobs::augment_args(Command::new("jobs")))
+            .args_conflicts_with_subcommands(true)
+    }
+
+    fn augment_args_for_update(command: Command) -> Command {
+        Self::augment_args(command)
+    }
+}
+
+impl FromArgMatches for ImportVerb {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        Ok(match matches.subcommand_matches("jobs") {
+            Some(jobs) => Self::Jobs(Jobs::from_arg_matches(jobs)?),
+            None => Self::File(Box::new(Import::from_arg_matches(matches)?)),
+        })
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        *self = Self::from_arg_matches(matches)?;
+        Ok(())
+    }
+}
+
+/// List the import jobs started on this machine and their progress
+#[derive(Args, Clone, PartialEq, Eq, Debug)]
+#[command(after_help = "Example:\n  bailiwick --dev import jobs")]
+pub struct Jobs {
+    /// List only the imports into the selected cluster
+    #[arg(long)]
+    pub this_cluster: bool,
+}
+
+/// Arguments of `import` with a file.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct Import {
     /// Kind of object in the file

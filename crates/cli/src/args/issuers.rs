@@ -7,7 +7,7 @@ use clap::{Args, Subcommand};
 
 use crate::parse::parse_seconds;
 
-/// Subcommands of `issuer`.
+/// Subcommands of `org issuer`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum IssuerVerb {
     /// Trust an issuer's tokens (JWTs), or replace the settings of an existing issuer
@@ -39,7 +39,7 @@ Examples:
     },
 }
 
-/// Arguments of `issuer set`.
+/// Arguments of `org issuer set`.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct IssuerFlags {
     /// Issuer ID, unique in the organisation

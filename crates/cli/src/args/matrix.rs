@@ -1,4 +1,4 @@
-//! Arguments of `matrix`.
+//! Arguments of `policy matrix`.
 
 use std::path::PathBuf;
 
@@ -9,7 +9,7 @@ use clap::{Args, Subcommand};
 use super::PlaceName;
 use crate::parse::parse_delimiter;
 
-/// Subcommands of `matrix`.
+/// Subcommands of `policy matrix`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum AnyMatrix {
     /// The matrices of grants.

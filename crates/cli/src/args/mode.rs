@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use clap::Args;
 
-use super::{ClusterVerb, Propose, Schedule, ScheduleTarget, Subcommand, Verb};
+use super::{ClusterVerb, ImportVerb, Subcommand};
 use crate::parse::parse_lifetime;
 
 /// How a change is made. A subcommand's own flag with one of these IDs has the same value.
@@ -28,49 +28,21 @@ pub struct Mode {
 }
 
 impl Mode {
-    /// Combines the flags with a command. Returns `None` if that cannot be a change.
-    pub(crate) fn apply(mut self, verb: Option<Verb>) -> Option<Verb> {
-        let subcommand = match verb? {
-            Verb::Subcommand(subcommand) => Box::new(subcommand),
-            Verb::Preview { subcommand } => {
-                self.dry_run = true;
-                subcommand
-            }
-            Verb::Propose(args) => {
-                self.propose = true;
-                self.propose_for = self.propose_for.or(args.lasts);
-                args.subcommand
-            }
-            Verb::Schedule(args) => return Some(self.schedule(args.time_zone, args.target)),
-            Verb::Tour | Verb::Completions { .. } | Verb::Man { .. } => return None,
-        };
-
-        Some(if self.when.is_some() {
-            self.schedule(None, ScheduleTarget::Change(subcommand))
-        } else if self.proposes() {
-            Verb::Propose(Propose { lasts: self.propose_for, dry_run: self.dry_run, subcommand })
-        } else if self.dry_run && !is_dry_run(&subcommand) {
-            Verb::Preview { subcommand }
-        } else {
-            Verb::Subcommand(*subcommand)
-        })
-    }
-
-    fn proposes(&self) -> bool {
+    pub(crate) fn proposes(&self) -> bool {
         self.propose || self.propose_for.is_some()
     }
 
-    fn schedule(self, time_zone: Option<String>, target: ScheduleTarget) -> Verb {
-        let propose = self.proposes();
-        let Self { dry_run, propose_for: lasts, when, .. } = self;
-        Verb::Schedule(Schedule { when, time_zone, dry_run, propose, lasts, target })
+    /// Whether the subcommand runs as it is, instead of being previewed, proposed or scheduled.
+    pub(crate) fn is_direct(&self, subcommand: &Subcommand) -> bool {
+        let previews = self.dry_run && !is_dry_run(subcommand);
+        !previews && !self.proposes() && self.when.is_none()
     }
 }
 
 /// Whether a subcommand that has its own `--dry-run` was given it.
 fn is_dry_run(subcommand: &Subcommand) -> bool {
     match subcommand {
-        Subcommand::Import(args) => args.dry_run,
+        Subcommand::Import(ImportVerb::File(args)) => args.dry_run,
         Subcommand::Cluster(ClusterVerb::Replace(args)) => args.sure.dry_run,
         Subcommand::Cluster(
             ClusterVerb::Add { sure, .. }

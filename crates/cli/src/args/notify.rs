@@ -32,7 +32,7 @@ pub struct Smtp {
     pub smtp_helo: Option<String>,
 }
 
-/// Arguments of `notify`.
+/// Arguments of `audit notify`.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct Notify {
     /// File that records what has been sent, so that a restart repeats nothing

@@ -4,7 +4,7 @@ use bailiwick_policy::labels::{LabelKey, LabelValue, parse_edit};
 use bailiwick_policy::selector::Selector;
 use clap::{Args, Subcommand};
 
-use super::PlaceName;
+use super::{Allocate, HoursVerb, IssuerVerb, ModuleVerb, PlaceName};
 use crate::parse::parse_switch;
 
 /// The filter and the row limit of a list.
@@ -74,6 +74,24 @@ pub enum OrgVerb {
         #[arg(long)]
         name: String,
     },
+    /// Suspend an organisation
+    #[command(after_help = "Example:\n  bailiwick --dev org suspend harbour --dry-run")]
+    Suspend {
+        /// Organisation code
+        id: String,
+    },
+    /// Resume an organisation
+    #[command(after_help = "Example:\n  bailiwick --dev org resume harbour")]
+    Resume {
+        /// Organisation code
+        id: String,
+    },
+    /// Manage token issuers: the identity providers trusted to authenticate a gateway's callers
+    #[command(subcommand, arg_required_else_help = true)]
+    Issuer(IssuerVerb),
+    /// Manage the organisation's own sub-modules, on which permission sets grant actions
+    #[command(subcommand, arg_required_else_help = true)]
+    Module(ModuleVerb),
 }
 
 /// Subcommands of `zone` and `concept`, which are both trees.
@@ -122,6 +140,18 @@ pub enum PlaceVerb {
         /// Also remove it from the assignments that refer to it
         #[arg(long)]
         force: bool,
+    },
+    /// Suspend a zone or concept; this applies to all stores in it and its descendants
+    #[command(after_help = "Example:\n  bailiwick --dev zone suspend north --dry-run")]
+    Suspend {
+        /// Zone or concept code
+        id: String,
+    },
+    /// Resume a zone or concept; this applies to all stores in it and its descendants
+    #[command(after_help = "Example:\n  bailiwick --dev zone resume north")]
+    Resume {
+        /// Zone or concept code
+        id: String,
     },
 }
 
@@ -258,6 +288,35 @@ pub enum StoreVerb {
         #[command(flatten)]
         fields: Box<StoreFields>,
     },
+    /// Suspend a store, or all stores that match a selector
+    #[command(
+        after_help = "Examples:\n  bailiwick --dev store suspend north-7 --reason 'flooded'\n  bailiwick --dev store suspend --where 'zone:north concept:outlet' --dry-run"
+    )]
+    Suspend(Stores),
+    /// Resume a store, or all stores that match a selector
+    #[command(
+        after_help = "Examples:\n  bailiwick --dev store resume north-7\n  bailiwick --dev store resume --where 'zone:north concept:outlet' --dry-run"
+    )]
+    Resume(Stores),
+    /// Allocate an access group to stores, or return them to the default group
+    #[command(
+        after_help = "Examples:\n  bailiwick --dev store allocate --group Instore --zone north --reason 'spring pilot'\n  bailiwick --dev store allocate --clear north-7"
+    )]
+    Allocate(Allocate),
+    /// Manage opening hours, which the test `store is open` of a rule reads
+    #[command(subcommand, arg_required_else_help = true)]
+    Hours(HoursVerb),
+}
+
+/// The stores to suspend or resume.
+#[derive(Args, Clone, PartialEq, Eq, Debug)]
+pub struct Stores {
+    /// Store code
+    #[arg(required_unless_present = "selector")]
+    pub id: Option<String>,
+    /// Select all stores that match a selector; `store list --help` has the syntax
+    #[arg(long = "where", value_name = "SELECTOR", conflicts_with = "id")]
+    pub selector: Option<Selector>,
 }
 
 /// Subcommands of `till`.
@@ -316,5 +375,17 @@ pub enum TillVerb {
         /// New name
         #[arg(long)]
         name: String,
+    },
+    /// Suspend a till
+    #[command(after_help = "Example:\n  bailiwick --dev till suspend north-7/t1 --reason 'stolen'")]
+    Suspend {
+        /// Till, as STORE/TILL
+        id: String,
+    },
+    /// Resume a till
+    #[command(after_help = "Example:\n  bailiwick --dev till resume north-7/t1")]
+    Resume {
+        /// Till, as STORE/TILL
+        id: String,
     },
 }

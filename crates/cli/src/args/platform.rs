@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::LayoutFlags;
 use crate::parse::parse_lifetime;
 
-/// Subcommands of `catalogue`.
+/// Subcommands of `cluster catalogue`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum CatalogueVerb {
     /// Print the catalogue in the format that `cluster catalogue apply` accepts
@@ -54,7 +54,7 @@ Examples:
     },
 }
 
-/// Arguments of `break-glass`.
+/// Arguments of `access-group break-glass`.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct BreakGlass {
     /// Store codes

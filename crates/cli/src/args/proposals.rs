@@ -1,13 +1,11 @@
 //! Arguments for proposals: changes that wait for a second person's approval.
 
 use std::str::FromStr;
-use std::time::Duration;
 
 use bailiwick_policy::ids::RequestId;
 use clap::Args;
 
-use super::{Listing, Subcommand};
-use crate::parse::parse_lifetime;
+use super::Listing;
 
 /// A shorter prefix would too easily name a newer proposal than the one that was listed.
 const PREFIX_CHARS_MIN: usize = 4;
@@ -37,19 +35,6 @@ impl FromStr for ProposalName {
              {PREFIX_CHARS_MIN} characters"
         ))
     }
-}
-
-/// Arguments of `propose`.
-#[derive(Args, Clone, PartialEq, Eq, Debug)]
-pub struct Propose {
-    /// Time until the proposal expires, such as 12h or 3d; at most 30d [default: 7d]
-    #[arg(long = "for", value_name = "DURATION", value_parser = parse_lifetime)]
-    pub lasts: Option<Duration>,
-    #[arg(skip)]
-    pub dry_run: bool,
-    /// The command to propose.
-    #[command(subcommand)]
-    pub subcommand: Box<Subcommand>,
 }
 
 /// Subcommands of `proposal`.

@@ -1,8 +1,8 @@
-//! Arguments for access queries: `check`, `explain`, `who-can`, `what-can` and `compare`.
+//! Arguments for access queries: `check`, `explain`, `who-can`, `what-can` and `policy compare`.
 
 use std::path::PathBuf;
 
-use clap::{ArgGroup, Args, ValueEnum};
+use clap::{Args, ValueEnum};
 
 /// How a subject is named, for the help.
 macro_rules! subject_forms {
@@ -30,53 +30,24 @@ macro_rules! access_forms {
 }
 pub(super) use access_forms;
 
-/// The hidden flags of which one names the access.
-const KIND_FLAGS: [&str; 5] = ["resource", "module", "scope", "entity", "table"];
-
-/// The access to check. The hidden flags are its released spelling, and what `words` resolve to.
+/// The access to check.
 #[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
-#[command(group(ArgGroup::new("asked").arg("words").args(KIND_FLAGS)))]
 pub struct Asked {
     /// The question, as described below
-    #[arg(value_name = "QUESTION", required_unless_present_any = KIND_FLAGS, conflicts_with_all = ["action", "act"])]
+    #[arg(value_name = "QUESTION", required = true)]
     pub words: Vec<String>,
-    #[arg(long, hide = true, requires = "resource")]
-    pub action: Option<String>,
-    #[arg(long, hide = true, requires = "action")]
-    pub resource: Option<String>,
-    #[arg(long, hide = true, requires = "act")]
-    pub module: Option<String>,
-    #[arg(long, hide = true)]
-    pub scope: Option<String>,
-    #[arg(long, hide = true, requires = "act")]
-    pub entity: Option<String>,
-    #[arg(long, hide = true, requires = "act")]
-    pub table: Option<String>,
-    #[arg(long = "property", hide = true, value_name = "NAME=VALUE", value_parser = parse_property)]
-    pub properties: Vec<(String, String)>,
     /// Time at which opening hours and, except for `who-can`, the periods of rights are tested,
     /// such as 'sunday 09:30 local' [default: now; for `who-can`, any time]
     #[arg(long, value_name = "TIME")]
     pub time: Option<String>,
-    #[arg(long = "do", hide = true, id = "act", conflicts_with_all = ["action", "scope"])]
-    pub act: Option<String>,
     /// Place of the action: a code, org, zone:CODE, concept:CODE, store:CODE or till:STORE/TILL
     #[arg(long, value_name = "PLACE")]
     pub place: Option<String>,
 }
 
-fn parse_property(text: &str) -> Result<(String, String), &'static str> {
-    let (name, value) =
-        text.split_once('=').ok_or("expected NAME=VALUE, such as resource.amount=80")?;
-    Ok((name.trim().to_owned(), value.trim().to_owned()))
-}
-
 /// Arguments of `check` and `explain`.
 #[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
 pub struct Question {
-    /// Empty if `asked.words` name the subject.
-    #[arg(long, hide = true, default_value = "")]
-    pub subject: String,
     /// The access to check.
     #[command(flatten)]
     pub asked: Asked,
@@ -151,10 +122,8 @@ pub struct WhoCan {
 pub struct WhatCan {
     /// A user's ID or email address, an application, a store, or a till as STORE/TILL [default:
     /// you]
-    #[arg(value_name = "WHO", conflicts_with = "subject")]
+    #[arg(value_name = "WHO")]
     pub who: Option<String>,
-    #[arg(long, hide = true)]
-    pub subject: Option<String>,
     /// Evaluate access at this place: a code, org, zone:CODE, concept:CODE, store:CODE or
     /// till:STORE/TILL
     #[arg(long, value_name = "PLACE")]
@@ -168,7 +137,7 @@ pub struct WhatCan {
     pub limit: Option<usize>,
 }
 
-/// Arguments of `compare`.
+/// Arguments of `policy compare`.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct Compare {
     /// A user's ID or email address, an application, a store, or a till as STORE/TILL

@@ -7,7 +7,7 @@ use bailiwick_policy::moment::length_ms;
 use bailiwick_rpc::api::FeedStart;
 use clap::{Args, Subcommand};
 
-use super::LayoutFlags;
+use super::{LayoutFlags, Notify, Watch};
 use crate::parse::parse_feed_start;
 use crate::time::{TimeSpec, parse_past, parse_past_until};
 
@@ -118,6 +118,23 @@ pub enum AuditVerb {
         #[arg(value_parser = parse_retention)]
         period: Option<RetentionPeriod>,
     },
+    /// List recent denials, aggregated across all nodes
+    #[command(after_help = "Example:\n  bailiwick --dev audit denies --text needs_write --follow")]
+    Denies(Denies),
+    /// Show when grants were last used on any node, to find unused ones
+    #[command(
+        after_help = "Examples:\n  bailiwick --dev audit usage --of user:bob\n  bailiwick --dev audit usage --unused 90 --json"
+    )]
+    Usage(Usage),
+    /// Stream changes as they take effect, until interrupted
+    #[command(after_help = "Example:\n  bailiwick --dev audit watch --json --from 100")]
+    Watch(Watch),
+    /// Tell people about proposals, reviews, expiring access and failed schedules, by email or
+    /// webhook, until interrupted
+    #[command(
+        after_help = "Example:\n  bailiwick audit notify --smtp smtp://mail.example.com --mail-from access@example.com --state sent"
+    )]
+    Notify(Notify),
 }
 
 /// The days for which audit log entries are kept, or `None` for ever.
@@ -135,7 +152,7 @@ fn parse_retention(text: &str) -> Result<RetentionPeriod, &'static str> {
         .ok_or("expected a whole number of days, such as 90d, 18mo or 7y, or `forever`")
 }
 
-/// Arguments of `diff`.
+/// Arguments of `policy diff`.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct Diff {
     /// Revision to compare from
@@ -158,7 +175,7 @@ pub struct Diff {
     pub exit_code: bool,
 }
 
-/// Arguments of `denies`.
+/// Arguments of `audit denies`.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct Denies {
     /// Filter by text in the subject, method, path or reason
@@ -185,7 +202,7 @@ pub struct Denies {
     pub follow: bool,
 }
 
-/// Arguments of `usage`.
+/// Arguments of `audit usage`.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct Usage {
     /// Show only grants that involve this object: user:ID, user-group:ID, access-group:ID,
@@ -204,7 +221,7 @@ pub struct Usage {
 /// The number of days for `--unused` without a value.
 const UNUSED: &str = "30";
 
-/// Arguments of `lint`.
+/// Arguments of `policy lint`.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct Lint {
     /// List every finding individually instead of grouping similar ones
@@ -250,31 +267,22 @@ pub enum LintVerb {
     },
 }
 
-/// Subcommands of `suggest`.
-#[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
-pub enum SuggestVerb {
-    /// Suggest the smallest access group that permits every request in a log
-    #[command(after_help = "\
-Columns (* = required):  method* path* count
-
-Examples:
-  bailiwick --dev access-group suggest --log calls.csv --map path=request_path --narrow
-  bailiwick --dev access-group suggest --log calls.csv --name Kiosk --create --dry-run")]
-    AccessGroup {
-        /// Request log (CSV or TSV)
-        #[arg(long, value_name = "FILE")]
-        log: PathBuf,
-        /// The format of the file.
-        #[command(flatten)]
-        layout: LayoutFlags,
-        /// Name of the access group
-        #[arg(long, value_name = "NAME", required_if_eq("create", "true"))]
-        name: Option<String>,
-        /// Narrow each cell to the endpoints that appear in the log
-        #[arg(long)]
-        narrow: bool,
-        /// Create the suggested access group
-        #[arg(long)]
-        create: bool,
-    },
+/// Arguments of `access-group suggest`.
+#[derive(Args, Clone, PartialEq, Eq, Debug)]
+pub struct Suggest {
+    /// Request log (CSV or TSV)
+    #[arg(long, value_name = "FILE")]
+    pub log: PathBuf,
+    /// The format of the file.
+    #[command(flatten)]
+    pub layout: LayoutFlags,
+    /// Name of the access group
+    #[arg(long, value_name = "NAME", required_if_eq("create", "true"))]
+    pub name: Option<String>,
+    /// Narrow each cell to the endpoints that appear in the log
+    #[arg(long)]
+    pub narrow: bool,
+    /// Create the suggested access group
+    #[arg(long)]
+    pub create: bool,
 }

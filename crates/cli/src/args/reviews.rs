@@ -64,7 +64,7 @@ pub enum ReviewVerb {
     },
     /// Remove a closed review and its report; this cannot be undone
     #[command(after_help = "Example:\n  bailiwick --dev review remove q4-north")]
-    Delete {
+    Remove {
         /// Review ID
         id: ReviewId,
     },

@@ -27,9 +27,6 @@ Examples:
   bailiwick --dev rule create desk-refund --group 'Service desk' --allow refund/issue --if 'resource.amount in 0..50' --if 'store is open'
   bailiwick --dev check bob refund/issue amount=20 --place north-7")]
     Create(NewRule),
-    /// Create or replace a rule
-    #[command(hide = true)]
-    Set(NewRule),
     /// Change a rule; --if, --place and --except-place replace their whole list
     #[command(after_help = "\
 Examples:
@@ -178,7 +175,7 @@ pub struct ListRules {
     pub place: Option<PlaceName>,
 }
 
-/// Subcommands of `hours`.
+/// Subcommands of `store hours`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum HoursVerb {
     /// Replace the weekly hours of a place, or its hours on one date

@@ -1,43 +1,9 @@
 //! Arguments for scheduled changes.
 
-use std::time::Duration;
-
 use bailiwick_admin::schedule::parse_status;
 use bailiwick_policy::schedule::{ScheduleId, ScheduleStatus};
-use clap::Args;
 
-use super::Subcommand;
-
-/// Arguments of `schedule`. [`Mode`](super::Mode) supplies those that are not flags here.
-#[derive(Args, Clone, PartialEq, Eq, Debug)]
-pub struct Schedule {
-    #[arg(skip)]
-    pub when: Option<String>,
-    /// The time zone of `when`.
-    #[arg(long, value_name = "ZONE", hide = true)]
-    pub time_zone: Option<String>,
-    #[arg(skip)]
-    pub dry_run: bool,
-    #[arg(skip)]
-    pub propose: bool,
-    /// The time until the proposal expires.
-    #[arg(skip)]
-    pub lasts: Option<Duration>,
-    /// The command to schedule, or a command about schedules.
-    #[command(subcommand)]
-    pub target: ScheduleTarget,
-}
-
-/// What follows `schedule`.
-#[derive(clap::Subcommand, Clone, PartialEq, Eq, Debug)]
-pub enum ScheduleTarget {
-    #[command(flatten)]
-    Manage(ScheduleVerb),
-    #[command(flatten)]
-    Change(Box<Subcommand>),
-}
-
-/// The subcommands about existing schedules.
+/// Subcommands of `schedule`.
 #[derive(clap::Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum ScheduleVerb {
     /// List the scheduled changes: failed, then pending, then finished ones

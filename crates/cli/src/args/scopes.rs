@@ -10,7 +10,7 @@ use clap::{Args, Subcommand};
 use super::{CatalogueListing, Listing};
 use crate::parse::parse_audience;
 
-/// Subcommands of `scope`.
+/// Subcommands of `access-control scope`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum ScopeVerb {
     /// Create a scope; it grants nothing until it is assigned
@@ -46,7 +46,7 @@ pub enum ScopeVerb {
     },
 }
 
-/// Subcommands of `entity`.
+/// Subcommands of `access-control entity`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum EntityVerb {
     /// Create a custom entity, with a navigation node and four scopes (read and manage, for all or
@@ -81,7 +81,7 @@ pub enum EntityVerb {
     },
 }
 
-/// Subcommands of `entity actions`.
+/// Subcommands of `access-control entity actions`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum ActionsVerb {
     /// Replace an entity's action table
@@ -215,4 +215,10 @@ pub enum ControlVerb {
         #[arg(long)]
         force: bool,
     },
+    /// Manage scopes, which access controls and credentials grant
+    #[command(subcommand, arg_required_else_help = true)]
+    Scope(ScopeVerb),
+    /// Manage custom entities, each of which defines four scopes
+    #[command(subcommand, arg_required_else_help = true)]
+    Entity(EntityVerb),
 }

@@ -203,6 +203,20 @@ pub enum UserVerb {
         #[command(flatten)]
         smtp: Smtp,
     },
+    /// Suspend a user; a suspended user is denied all access and cannot authenticate
+    ///
+    /// An admin can suspend the users whom they manage. Only an owner can resume a user.
+    #[command(after_help = "Example:\n  bailiwick --dev user suspend bob --reason 'left'")]
+    Suspend {
+        /// User ID
+        id: String,
+    },
+    /// Resume a suspended user; only an owner can do this
+    #[command(after_help = "Example:\n  bailiwick --dev user resume bob")]
+    Resume {
+        /// User ID
+        id: String,
+    },
 }
 
 /// Subcommands of `user sets`.

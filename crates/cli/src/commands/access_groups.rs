@@ -1,4 +1,4 @@
-//! The `access-group` and `default` commands.
+//! The `access-group` commands.
 
 use bailiwick_admin::results::item::DefaultGroup;
 use bailiwick_admin::results::zone_groups::{ZoneGroupCount, ZoneGroupReport};
@@ -8,7 +8,7 @@ use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
 use bailiwick_policy::report::list::{Item, List};
 use bailiwick_rpc::call::ZoneGroupsRequest;
 
-use super::bundle;
+use super::{bundle, platform, suggest};
 use crate::args::{DefaultVerb, Destination, Export, GroupVerb};
 use crate::context::{Context, read};
 use crate::exit::CliError;
@@ -37,13 +37,16 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a GroupVerb) -> Actio
                 Ok(Plan { reads, ..Plan::from(vec![command]) })
             })
         }
+        GroupVerb::Default(verb) => default_action(context, verb),
+        GroupVerb::Suggest(args) => suggest::action(context, args),
+        GroupVerb::BreakGlass(args) => Action::commands(platform::break_glass(context, args)),
         GroupVerb::EndBreakGlass { store } => {
-            Action::plan(super::platform::end_break_glass(context, store))
+            Action::plan(platform::end_break_glass(context, store))
         }
-        GroupVerb::Deactivate { group } => Action::command(async {
+        GroupVerb::Suspend { group } => Action::command(async {
             Ok(Command::DeactivateGroup { org: context.org().await?, group: group.as_str().into() })
         }),
-        GroupVerb::Reactivate { group } => Action::command(async {
+        GroupVerb::Resume { group } => Action::command(async {
             Ok(Command::ReactivateGroup { org: context.org().await?, group: group.as_str().into() })
         }),
         GroupVerb::List { listing, active, inactive } => {
@@ -67,7 +70,7 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a GroupVerb) -> Actio
     }
 }
 
-pub(crate) fn default_action<'a>(context: &'a Context<'_>, verb: &'a DefaultVerb) -> Action<'a> {
+fn default_action<'a>(context: &'a Context<'_>, verb: &'a DefaultVerb) -> Action<'a> {
     let (group, observe) = match verb {
         DefaultVerb::Set { group, observe } => (Some(GroupRef::from(group.as_str())), *observe),
         DefaultVerb::Clear => (None, false),

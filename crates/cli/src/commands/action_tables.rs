@@ -1,4 +1,4 @@
-//! The `entity actions` commands.
+//! The `access-control entity actions` commands.
 
 use std::path::Path;
 

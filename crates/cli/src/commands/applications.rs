@@ -15,6 +15,7 @@ use bailiwick_policy::whoami::Who;
 use bailiwick_rpc::api::{At, HoldingsRequest, WhatCanRequest};
 use bailiwick_rpc::token::Token;
 
+use super::set_active;
 use super::{assignments, ms, nothing_to_change, require_names, values};
 use crate::args::{ApplicationRoles, ApplicationVerb, Bundles, KeyFlags};
 use crate::context::attachments::Edits;
@@ -27,7 +28,7 @@ use crate::write::secret::{self, NewSecret, Purpose};
 
 pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a ApplicationVerb) -> Action<'a> {
     match verb {
-        ApplicationVerb::Register {
+        ApplicationVerb::Create {
             id,
             name,
             kind,
@@ -112,6 +113,13 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a ApplicationVerb) ->
             ApplicationRoles::Add(args) => assign_roles(context, Verb::Add, args),
             ApplicationRoles::Remove(args) => assign_roles(context, Verb::Remove, args),
         }),
+        ApplicationVerb::Suspend { id } | ApplicationVerb::Resume { id } => {
+            Action::command(async move {
+                let target =
+                    ObjectId::Application(context.org().await?, build::value("application", id)?);
+                Ok(set_active(target, matches!(verb, ApplicationVerb::Resume { .. })))
+            })
+        }
         ApplicationVerb::List(listing) => {
             Action::query(read::list(context, List::Applications, listing))
         }
@@ -139,7 +147,7 @@ pub(crate) async fn default_role_note(context: &Context<'_>, command: &Command) 
     let rights = read_rights(&page, request, None).await.ok()?;
     let endpoints = counted(rights.can.endpoints.len() as u64, "endpoint");
     Some(format!(
-        "the application can call {endpoints}: run `bailiwick what-can --subject {subject}` to \
+        "the application can call {endpoints}: run `bailiwick what-can {subject}` to \
          list them; `--role` and `--no-roles` avoid the default role"
     ))
 }

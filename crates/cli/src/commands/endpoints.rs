@@ -1,4 +1,4 @@
-//! The `resource` and `endpoint` commands.
+//! The `endpoint` commands.
 
 use bailiwick_admin::results::item::{ItemRecord, ItemView, Related};
 use bailiwick_policy::access::Class;
@@ -12,7 +12,7 @@ use crate::exit::CliError;
 use crate::input::build;
 use crate::write::action::Action;
 
-pub(crate) fn resource_action<'a>(context: &'a Context<'_>, verb: &'a ResourceVerb) -> Action<'a> {
+fn resource_action<'a>(context: &'a Context<'_>, verb: &'a ResourceVerb) -> Action<'a> {
     match verb {
         ResourceVerb::Create { name, description } => Action::command(async {
             build::create_resource(context.org().await?, name, description)
@@ -37,6 +37,7 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a EndpointVerb) -> Ac
         EndpointVerb::Remove { method, path } => Action::command(async {
             Ok(Command::Remove { target: endpoint_id(context, method, path).await?, force: false })
         }),
+        EndpointVerb::Resource(verb) => resource_action(context, verb),
         EndpointVerb::List { listing, resource, class } => Action::query(async {
             let resource = build::optional("--resource", resource.as_deref())?;
             read::list(context, List::Endpoints { resource, class: *class }, listing).await

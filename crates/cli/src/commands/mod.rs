@@ -3,7 +3,7 @@
 
 pub mod access_groups;
 pub mod action_tables;
-pub(crate) mod allocate;
+mod allocate;
 pub mod applications;
 pub mod bundle;
 pub(crate) mod credential;
@@ -29,8 +29,7 @@ pub mod rules;
 pub mod schedules;
 pub mod scopes;
 pub mod sets;
-pub(crate) mod suggest;
-pub(crate) mod suspend;
+mod suggest;
 pub mod users;
 
 use std::fmt::Display;
@@ -39,6 +38,7 @@ use std::sync::Arc;
 
 use bailiwick_admin::results::item::ItemView;
 use bailiwick_policy::command::{Assign, Command, Verb};
+use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::reassignment::{Reassignment, Transferable};
 
@@ -76,6 +76,11 @@ async fn transfer(
     let (from, to) = (args.from.trim().into(), args.to.trim().into());
     let users = context.names().users(&args.users).await?;
     Ok(Reassignment::Transfer { kind, from, to, users }.into_command(context.org().await?))
+}
+
+/// Builds the command that resumes or suspends an object (AG-37, AG-38).
+fn set_active(target: ObjectId, is_active: bool) -> Command {
+    if is_active { Command::Resume { target } } else { Command::Suspend { target } }
 }
 
 /// Assigns each of the bundles at the same places and for the same period.

@@ -4,7 +4,7 @@ use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::report::list::List;
 
-use super::platform;
+use super::{issuers, platform, set_active, sets};
 use crate::args::OrgVerb;
 use crate::context::{Context, read};
 use crate::input::build;
@@ -34,6 +34,12 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a OrgVerb) -> Action<
                 })
             })
         }
+        OrgVerb::Suspend { id } | OrgVerb::Resume { id } => Action::command(async move {
+            let target = ObjectId::Org(build::value("org", id)?);
+            Ok(set_active(target, matches!(verb, OrgVerb::Resume { .. })))
+        }),
+        OrgVerb::Issuer(verb) => issuers::action(context, verb),
+        OrgVerb::Module(verb) => sets::module_action(context, verb),
         OrgVerb::List(listing) => Action::query(read::list_in(context, None, List::Orgs, listing)),
         OrgVerb::Show { code } => Action::query(async {
             read::show(context, ObjectId::Org(build::value("org", code)?)).await

@@ -6,10 +6,10 @@ use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::place::{Place, PlaceLevel};
 use bailiwick_policy::report::list::{GroupFilter, List};
 
-use super::{bundle, hours};
-use crate::args::{PlaceVerb, StoreFields, StoreVerb, TillVerb};
+use super::{allocate, bundle, hours, set_active};
+use crate::args::{PlaceVerb, StoreFields, StoreVerb, Stores, TillVerb};
 use crate::context::attachments::Edits;
-use crate::context::{Context, read};
+use crate::context::{Context, read, selection};
 use crate::exit::CliError;
 use crate::input::build;
 use crate::write::action::{Action, Plan};
@@ -42,6 +42,10 @@ pub(crate) fn tree_action<'a>(
         PlaceVerb::Remove { code, force } => Action::command(async move {
             let target = build::object_id(context.org().await?, kind, code)?;
             Ok(Command::Remove { target, force: *force })
+        }),
+        PlaceVerb::Suspend { id } | PlaceVerb::Resume { id } => Action::command(async move {
+            let target = build::object_id(context.org().await?, kind, id)?;
+            Ok(set_active(target, matches!(verb, PlaceVerb::Resume { .. })))
         }),
         PlaceVerb::List(listing) => Action::query(read::list(context, list, listing)),
         PlaceVerb::Show { code } => Action::query(async move {
@@ -77,6 +81,10 @@ pub(crate) fn store_action<'a>(context: &'a Context<'_>, verb: &'a StoreVerb) ->
         StoreVerb::Remove { code, force } => Action::command(async {
             Ok(Command::Remove { target: store_id(context, code).await?, force: *force })
         }),
+        StoreVerb::Suspend(stores) => Action::commands(set_stores_active(context, stores, false)),
+        StoreVerb::Resume(stores) => Action::commands(set_stores_active(context, stores, true)),
+        StoreVerb::Allocate(args) => Action::commands(allocate::commands(context, args)),
+        StoreVerb::Hours(verb) => hours::action(context, verb),
         StoreVerb::Show { code } => Action::query(async {
             hours::show_place(context, Place::Store(build::value("store", code)?)).await
         }),
@@ -136,6 +144,10 @@ pub(crate) fn till_action<'a>(context: &'a Context<'_>, verb: &'a TillVerb) -> A
         TillVerb::Remove { id } => Action::command(async {
             Ok(Command::Remove { target: till_id(context, id).await?, force: false })
         }),
+        TillVerb::Suspend { id } | TillVerb::Resume { id } => Action::command(async move {
+            let target = till_id(context, id).await?;
+            Ok(set_active(target, matches!(verb, TillVerb::Resume { .. })))
+        }),
         TillVerb::List { listing, store, selector } => Action::query(async {
             let store = build::optional("--store", store.as_deref())?;
             read::list(context, List::Tills { store }.selected_by(selector.as_ref()), listing).await
@@ -144,6 +156,20 @@ pub(crate) fn till_action<'a>(context: &'a Context<'_>, verb: &'a TillVerb) -> A
             Action::query(async { read::show(context, till_id(context, id).await?).await })
         }
     }
+}
+
+async fn set_stores_active(
+    context: &Context<'_>,
+    stores: &Stores,
+    active: bool,
+) -> Result<Vec<Command>, CliError> {
+    if let Some(selector) = &stores.selector {
+        let command = |org, stores| Command::SetStoresActive { org, stores, active };
+        return selection::commands(context, selector, command).await;
+    }
+
+    let target = store_id(context, stores.id.as_deref().unwrap_or_default()).await?;
+    Ok(vec![set_active(target, active)])
 }
 
 /// Creates or edits a store and its labels, as one change.

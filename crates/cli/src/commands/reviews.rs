@@ -69,7 +69,7 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a ReviewVerb) -> Acti
         ReviewVerb::Revoke(args) => Action::plan(decide(context, args, Verdict::Revoked)),
         ReviewVerb::Close { id } => Action::commands(close(context, id)),
         ReviewVerb::Export { id, to } => Action::query(export(context, id, to)),
-        ReviewVerb::Delete { id } => Action::commands(delete(context, id)),
+        ReviewVerb::Remove { id } => Action::commands(delete(context, id)),
     }
 }
 

@@ -49,6 +49,7 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a RoleVerb) -> Action
         RoleVerb::Remove { role, force } => {
             Action::command(remove_bundle(context, Kind::Role, role, *force))
         }
+        RoleVerb::EndpointPrivilege(verb) => endpoint_privilege_action(context, verb),
         RoleVerb::List(listing) => Action::query(read::catalogue(context, List::Roles, listing)),
         RoleVerb::Privileges(listing) => {
             Action::query(read::list(context, List::Privileges, listing))
@@ -57,7 +58,7 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a RoleVerb) -> Action
     }
 }
 
-pub(crate) fn endpoint_privilege_action<'a>(
+fn endpoint_privilege_action<'a>(
     context: &'a Context<'_>,
     verb: &'a EndpointPrivilegeVerb,
 ) -> Action<'a> {

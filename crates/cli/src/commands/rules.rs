@@ -33,9 +33,6 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a RuleVerb) -> Action
         RuleVerb::Create(args) => Action::command(async {
             command(context, &args.id, RuleCommand::Create(terms(context, args).await?)).await
         }),
-        RuleVerb::Set(args) => Action::command(async {
-            command(context, &args.id, RuleCommand::Set(terms(context, args).await?)).await
-        }),
         RuleVerb::Edit(args) => Action::plan(edit(context, args)),
         RuleVerb::Limit(args) => Action::plan(limit(context, args)),
         RuleVerb::Remove { id } => Action::command(command(context, id, RuleCommand::Remove)),

@@ -15,7 +15,7 @@ use crate::exit::CliError;
 use crate::input::build;
 use crate::write::action::Action;
 
-pub(crate) fn scope_action<'a>(context: &'a Context<'_>, verb: &'a ScopeVerb) -> Action<'a> {
+fn scope_action<'a>(context: &'a Context<'_>, verb: &'a ScopeVerb) -> Action<'a> {
     match verb {
         ScopeVerb::Create { id, description, own } => Action::command(async {
             Ok(Command::CreateScope {
@@ -35,7 +35,7 @@ pub(crate) fn scope_action<'a>(context: &'a Context<'_>, verb: &'a ScopeVerb) ->
     }
 }
 
-pub(crate) fn entity_action<'a>(context: &'a Context<'_>, verb: &'a EntityVerb) -> Action<'a> {
+fn entity_action<'a>(context: &'a Context<'_>, verb: &'a EntityVerb) -> Action<'a> {
     match verb {
         EntityVerb::Create { id, name } => Action::command(async {
             Ok(Command::CreateEntity {
@@ -90,6 +90,8 @@ pub(crate) fn control_action<'a>(context: &'a Context<'_>, verb: &'a ControlVerb
         ControlVerb::Remove { control, force } => {
             Action::command(remove_bundle(context, Kind::Control, control, *force))
         }
+        ControlVerb::Scope(verb) => scope_action(context, verb),
+        ControlVerb::Entity(verb) => entity_action(context, verb),
         ControlVerb::List(listing) => {
             Action::query(read::catalogue(context, List::Controls, listing))
         }

@@ -9,7 +9,7 @@ use bailiwick_policy::impact::counted;
 use bailiwick_rpc::api::{SUGGEST_CALLS_MAX, SuggestReply, SuggestRequest};
 use serde::Serialize;
 
-use crate::args::SuggestVerb;
+use crate::args::Suggest;
 use crate::context::Context;
 use crate::exit::CliError;
 use crate::grammar::to_words::{cell_words, quoted};
@@ -38,13 +38,11 @@ struct SuggestionView {
     command: String,
 }
 
-pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a SuggestVerb) -> Action<'a> {
-    match verb {
-        SuggestVerb::AccessGroup { create: true, name: Some(name), .. } => {
-            Action::plan(create(context, verb, name))
-        }
-        SuggestVerb::AccessGroup { name, .. } => Action::query(async {
-            let Suggested { reply, different, unasked } = ask_cluster(context, verb).await?;
+pub(crate) fn action<'a>(context: &'a Context<'_>, args: &'a Suggest) -> Action<'a> {
+    match args {
+        Suggest { create: true, name: Some(name), .. } => Action::plan(create(context, args, name)),
+        Suggest { name, .. } => Action::query(async {
+            let Suggested { reply, different, unasked } = ask_cluster(context, args).await?;
             let name = name.as_deref().unwrap_or(NAME);
             let command = create_command(&context.common.target_flags(), name, &reply.grants);
             Ok(SuggestionView { group: SuggestedGroup::new(reply, different, unasked), command })
@@ -53,9 +51,9 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a SuggestVerb) -> Act
 }
 
 /// Builds the command that creates the group, and warns of calls that it won't permit.
-async fn create(context: &Context<'_>, verb: &SuggestVerb, name: &str) -> Result<Plan, CliError> {
-    let SuggestVerb::AccessGroup { log, .. } = verb;
-    let Suggested { reply, unasked, .. } = ask_cluster(context, verb).await?;
+async fn create(context: &Context<'_>, args: &Suggest, name: &str) -> Result<Plan, CliError> {
+    let Suggest { log, .. } = args;
+    let Suggested { reply, unasked, .. } = ask_cluster(context, args).await?;
     if unasked > 0 {
         let message = format!(
             "{}: too many distinct calls ({unasked} over the limit of {SUGGEST_CALLS_MAX}): \
@@ -89,8 +87,8 @@ async fn create(context: &Context<'_>, verb: &SuggestVerb, name: &str) -> Result
     Ok(Plan { commands: vec![command], warnings, reads: Vec::new() })
 }
 
-async fn ask_cluster(context: &Context<'_>, verb: &SuggestVerb) -> Result<Suggested, CliError> {
-    let SuggestVerb::AccessGroup { log, layout, narrow, .. } = verb;
+async fn ask_cluster(context: &Context<'_>, args: &Suggest) -> Result<Suggested, CliError> {
+    let Suggest { log, layout, narrow, .. } = args;
     let CallLog { calls, different, unasked } =
         read_log(&read_table_file(log)?, &layout.into()).map_err(|error| csv_error(log, error))?;
     let reply = context

@@ -19,6 +19,7 @@ use bailiwick_policy::stored::AttachmentValue;
 use bailiwick_rpc::api::RuleFilter;
 use bailiwick_rpc::token::Token;
 
+use super::set_active;
 use super::{assignments, ms, nothing_to_change, require_names, rules};
 use crate::args::Smtp;
 use crate::args::{
@@ -123,6 +124,10 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a UserVerb) -> Action
         UserVerb::Invite { id, lasts, code_out, send, smtp } => {
             Action::secret(invite(context, id, *lasts, code_out.as_deref(), send.then_some(smtp)))
         }
+        UserVerb::Suspend { id } | UserVerb::Resume { id } => Action::command(async move {
+            let target = ObjectId::User(context.org().await?, context.names().user(id).await?);
+            Ok(set_active(target, matches!(verb, UserVerb::Resume { .. })))
+        }),
         UserVerb::List { listing, selector, place } => Action::query(async {
             let selector = match place {
                 Some(place) => Some(select_place(context, place).await?),

@@ -18,7 +18,7 @@ use crate::output::render::{Render, Text};
 use crate::output::show;
 use crate::reports::audit;
 
-/// The result of `diff`.
+/// The result of `policy diff`.
 #[derive(Serialize)]
 pub(crate) struct DiffResult {
     #[serde(flatten)]

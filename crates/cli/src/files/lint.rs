@@ -25,7 +25,7 @@ use crate::output::render::{Render, Text};
 /// Maximum number of rows for each code, unless `--all` is given.
 const ROWS_PER_CODE_MAX: usize = 10;
 
-/// The result of `lint`.
+/// The result of `policy lint`.
 #[derive(Serialize)]
 pub(crate) struct LintView {
     #[serde(flatten)]

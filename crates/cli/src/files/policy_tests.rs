@@ -19,7 +19,7 @@ use crate::input::file_error;
 use crate::output::render::{Render, Text};
 use crate::write::{Refusal, rejection};
 
-/// The result of `test`.
+/// The result of `policy test`.
 #[derive(Serialize)]
 #[serde(untagged)]
 pub(crate) enum TestResult {

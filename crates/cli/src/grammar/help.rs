@@ -1,12 +1,10 @@
-//! Arranges the commands for help, completion and the reference: under their current paths, with
-//! the flags that apply to each, and grouped by task.
+//! Arranges the commands for help, completion and the reference: with the flags that apply to each,
+//! and grouped by task.
 
 use std::ffi::OsString;
 
-use clap::builder::StyledStr;
 use clap::{Arg, Args, Command, CommandFactory};
 
-use super::spellings::{MOVED, find};
 use crate::args::{Cli, Common, Mode};
 
 /// The output of `bailiwick -h`, which fits a terminal of 80 × 24 characters.
@@ -50,52 +48,36 @@ const GROUPS: [(&str, &str); 9] = [
     ("Other", "tour setup"),
 ];
 
-/// The nouns that only hold commands that have moved.
-const NOUNS: [(&str, &str); 2] = [
-    ("policy", "Apply and test policy files, and inspect the policy as a whole"),
-    ("setup", "Generate shell completion and man pages"),
-];
-
 /// The commands that change no policy, by their name at any depth.
 const QUERIES: &str = "check compare completions denies diff explain export jobs lint list login \
     logout man matrix modules notify privileges report scopes show status stores test tour undone \
     usage verify watch what-can who-can whoami zones";
 
-/// The changes that cannot be proposed or scheduled, by their defined path.
-const IMMEDIATE: &str = "audit/retention catalogue cluster credential/create/audit \
+/// The changes that cannot be proposed or scheduled, by their path.
+const IMMEDIATE: &str = "audit/retention cluster credential/create/audit \
     credential/create/backup credential/create/metrics credential/create/operator \
     credential/revoke follower/revoke org/create proposal";
 
 /// The other changes that cannot be scheduled.
-const UNSCHEDULABLE: &str = "access-group/end-break-glass application/rotate-key break-glass \
-    credential/create directory/create directory/rotate-key follower/create follower/enrol \
-    follower/rotate-key review schedule/cancel undo user/erase user/invite";
+const UNSCHEDULABLE: &str = "access-group/break-glass access-group/end-break-glass \
+    application/rotate-key credential/create directory/create directory/rotate-key \
+    follower/create follower/enrol follower/rotate-key review schedule/cancel undo user/erase \
+    user/invite";
 
 const ALL_FLAGS: &[&str] = &["dry_run", "propose", "propose_for", "when"];
 const DEFERRING_FLAGS: &[&str] = &["propose", "propose_for", "when"];
 
-/// The definition in which each command is visible only under its current path.
+/// The definition in which each command shows only the flags of a change that it accepts.
 pub fn presented() -> Command {
-    let defined = with_applicable_flags(Cli::command());
-
-    let nouns = NOUNS.map(|(name, about)| {
-        Command::new(name).about(about).subcommand_required(true).arg_required_else_help(true)
-    });
-    let mut program = defined.clone().subcommands(nouns);
-    for (current, released) in MOVED {
-        let Some(command) = find(&defined, released.split(' ')) else { continue };
-        let Some((noun, name)) = current.split_once(' ') else { continue };
-
-        let moved = renamed(command.clone(), name);
-        program = edit(program, noun, &|noun| noun.subcommand(moved.clone()));
-        program = edit(program, &released.replace(' ', "/"), &|it| it.hide(true));
+    let mut program = Cli::command().mut_subcommands(hide_flags_of_queries);
+    let restricted =
+        [("cluster/backup", ALL_FLAGS), (IMMEDIATE, DEFERRING_FLAGS), (UNSCHEDULABLE, &["when"])];
+    for (paths, flags) in restricted {
+        for path in paths.split(' ') {
+            program = edit(program, path, &|command| hide_flags(command, flags));
+        }
     }
-
-    for emptied in ["suspend", "resume", "suggest"] {
-        program = edit(program, emptied, &|it| it.hide(true));
-    }
-    program = edit(program, "import", &|it| it.subcommand_negates_reqs(true));
-    edit(program, "schedule", &hide_scheduled_commands)
+    program
 }
 
 /// Adds the headings to [`presented`]. Only the top level has a short help.
@@ -132,31 +114,6 @@ fn edit(command: Command, path: &str, change: &dyn Fn(Command) -> Command) -> Co
     })
 }
 
-/// Lists a moved command after the noun's own. `suspend` and `resume` share their definitions.
-fn renamed(command: Command, name: &'static str) -> Command {
-    let verb = if name == "resume" { "Resume" } else { "Suspend" };
-    let reword = |text: &StyledStr| text.to_string().replace("Suspend or resume", verb);
-
-    let about = command.get_about().map(reword).unwrap_or_default();
-    let moved = match command.get_long_about().map(reword) {
-        Some(long_about) => command.long_about(long_about),
-        None => command,
-    };
-    moved.name(name).about(about).display_order(100)
-}
-
-fn with_applicable_flags(program: Command) -> Command {
-    let mut program = program.mut_subcommands(hide_flags_of_queries);
-    let restricted =
-        [("cluster/backup", ALL_FLAGS), (IMMEDIATE, DEFERRING_FLAGS), (UNSCHEDULABLE, &["when"])];
-    for (paths, flags) in restricted {
-        for path in paths.split(' ') {
-            program = edit(program, path, &|command| hide_flags(command, flags));
-        }
-    }
-    program
-}
-
 fn hide_flags_of_queries(command: Command) -> Command {
     if QUERIES.split(' ').any(|name| name == command.get_name()) {
         hide_flags(command, ALL_FLAGS)
@@ -172,21 +129,13 @@ fn hide_flags(command: Command, ids: &[&str]) -> Command {
     command.args(flags.map(|flag| flag.clone().hide(true)))
 }
 
-/// Any change can follow `schedule`, in its released spelling.
-fn hide_scheduled_commands(schedule: Command) -> Command {
-    schedule.mut_subcommands(|child| {
-        let is_own = ["list", "show", "cancel"].contains(&child.get_name());
-        child.hide(!is_own)
-    })
-}
-
 /// clap has one heading for all subcommands, so each group is rendered as a command of its own.
 fn group(command: Command) -> Command {
     let mut template = "{about-with-newline}\n{usage-heading} {usage}\n\n".to_owned();
     let style = *command.get_styles().get_header();
     for (heading, names) in GROUPS {
         let members = names.split(' ').filter_map(|name| {
-            let member = command.find_subcommand(name).filter(|member| !member.is_hide_set())?;
+            let member = command.find_subcommand(name)?;
             Some(Command::new(name).about(member.get_about()?.clone()))
         });
         let mut list = Command::new("")

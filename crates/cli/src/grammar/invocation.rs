@@ -3,7 +3,7 @@
 use bailiwick_admin::schedule::Due;
 use clap::error::ErrorKind;
 
-use crate::args::{Cli, Common, Schedule, ScheduleTarget, Subcommand, Verb};
+use crate::args::{Cli, Common, Subcommand, Verb};
 use crate::escape::safe;
 use crate::exit::CliError;
 
@@ -61,7 +61,7 @@ impl Invocation {
     }
 
     pub fn is_import(&self) -> bool {
-        matches!(*self.subcommand, Subcommand::Import(_))
+        self.subcommand.as_import().is_some()
     }
 
     /// Parses the arguments that follow `bailiwick`.
@@ -86,31 +86,23 @@ impl Invocation {
             }
             Err(error) => return Err(CliError::from(&error)),
         };
-        let verb = match cli.verb {
-            Some(Verb::Propose(_) | Verb::Schedule(Schedule { propose: true, .. })) => {
-                return Err(CliError::Usage(
-                    "omit --propose: the console proposes a change that needs approval".to_owned(),
-                ));
-            }
-            Some(Verb::Schedule(Schedule {
-                when: None,
-                dry_run: false,
-                target: ScheduleTarget::Manage(verb),
-                ..
-            })) => Some(Verb::Subcommand(Subcommand::Schedules(verb))),
-            Some(Verb::Schedule(Schedule { when: Some(_), .. })) => {
-                return Err(CliError::Usage(
-                    "run the command without --when, then press @ in its preview".to_owned(),
-                ));
-            }
-            other => other,
-        };
-        let Some(Verb::Subcommand(subcommand)) = verb else {
+        if cli.mode.proposes() {
             return Err(CliError::Usage(
+                "omit --propose: the console proposes a change that needs approval".to_owned(),
+            ));
+        }
+        if cli.mode.when.is_some() {
+            return Err(CliError::Usage(
+                "run the command without --when, then press @ in its preview".to_owned(),
+            ));
+        }
+        let subcommand = match cli.verb {
+            Some(Verb::Subcommand(subcommand)) if cli.mode.is_direct(&subcommand) => subcommand,
+            _other => return Err(CliError::Usage(
                 "expected a query or a change, such as `user list`; the console previews every \
                  change automatically"
                     .to_owned(),
-            ));
+            )),
         };
         if cli.common.request_id.is_some() {
             return Err(CliError::Usage(

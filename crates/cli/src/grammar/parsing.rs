@@ -6,9 +6,9 @@ use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
 use clap::error::ErrorKind;
 use clap::{Command, CommandFactory, FromArgMatches};
 
-use super::spellings::Line;
+use super::synonyms::Line;
 use super::{help, suggestions};
-use crate::args::{Cli, GivenWords, Mode};
+use crate::args::{Cli, GivenWords, Mode, Verb};
 
 impl Cli {
     /// Parses the arguments that follow `bailiwick`.
@@ -19,28 +19,22 @@ impl Cli {
         Self::from_args(&words.map(OsString::from).collect::<Vec<_>>())
     }
 
-    /// Parses a whole command line, in any spelling.
+    /// Parses a whole command line.
     pub fn from_args(args: &[OsString]) -> Result<Self, clap::Error> {
         let line = Line::read(&program(), args);
 
-        let matches = program().try_get_matches_from_mut(line.as_defined());
-        let matches = matches.map_err(|error| in_current_spelling(error, &line))?;
-        let mut cli = Self::from_arg_matches(&matches)?.with_mode_applied()?;
+        let matches = program().try_get_matches_from_mut(line.canonical());
+        let matches = matches.map_err(|error| with_help(error, &line))?;
+        let mut cli = Self::from_arg_matches(&matches)?;
+
+        if cli.mode != Mode::default() && !matches!(cli.verb, Some(Verb::Subcommand(_))) {
+            let message = "--dry-run, --propose and --when require a command that makes a change";
+            return Err(Self::command().error(ErrorKind::ArgumentConflict, message));
+        }
 
         let words = args.iter().skip(1).map(|word| word.to_string_lossy().into_owned());
         cli.common.words = GivenWords(words.collect());
         Ok(cli)
-    }
-
-    fn with_mode_applied(mut self) -> Result<Self, clap::Error> {
-        let mode = std::mem::take(&mut self.mode);
-        if mode == Mode::default() {
-            return Ok(self);
-        }
-
-        let message = "--dry-run, --propose and --when require a command that makes a change";
-        let refusal = || Self::command().error(ErrorKind::ArgumentConflict, message);
-        Ok(Self { verb: Some(mode.apply(self.verb).ok_or_else(refusal)?), ..self })
     }
 }
 
@@ -51,20 +45,11 @@ fn program() -> MutexGuard<'static, Command> {
 }
 
 /// Repeats a failed parse with the commands as the help shows them, which are costly to arrange.
-fn in_current_spelling(error: clap::Error, line: &Line<'_>) -> clap::Error {
-    let args = if line.has_prefix { line.as_defined() } else { line.as_current() };
+fn with_help(error: clap::Error, line: &Line<'_>) -> clap::Error {
+    let args = line.canonical();
     let program = help::presented();
 
     let error =
         help::for_args(program.clone(), &args).try_get_matches_from(args).err().unwrap_or(error);
     suggestions::improve(error, &program, &line.path, &line.rest)
-}
-
-/// Translates the arguments that follow `bailiwick` to the current spelling.
-pub fn respelled(words: &[String]) -> Vec<String> {
-    let args = Vec::from_iter(
-        ["bailiwick"].into_iter().chain(words.iter().map(String::as_str)).map(OsString::from),
-    );
-    let current = Line::read(&program(), &args).as_current();
-    current.iter().skip(1).map(|word| word.to_string_lossy().into_owned()).collect()
 }

@@ -57,6 +57,20 @@ pub(crate) fn retry_key(
     subcommand: &Subcommand,
 ) -> Option<String> {
     let (name, arguments, file) = match subcommand {
+        Subcommand::AccessGroup(GroupVerb::BreakGlass(args)) => {
+            ("BreakGlass", break_glass(args)?, None)
+        }
+        Subcommand::AccessGroup(GroupVerb::Suggest(Suggest {
+            log,
+            layout,
+            name,
+            narrow,
+            create,
+        })) => {
+            let arguments = record!("AccessGroup",
+                "log": log, "layout": layout, "name": name, "narrow": narrow, "create": create);
+            ("Suggest", arguments, Some(file_digest(log)?))
+        }
         Subcommand::AccessGroup(verb) => ("AccessGroup", access_group(verb)?, None),
         Subcommand::AccessControl(verb) => ("AccessControl", access_control(verb)?, None),
         Subcommand::UserGroup(verb) => ("UserGroup", user_group(verb)?, None),
@@ -70,38 +84,24 @@ pub(crate) fn retry_key(
         }
         Subcommand::Directory(verb) => ("Directory", directory(verb)?, None),
         Subcommand::Review(verb) => ("Review", review(verb)?, None),
-        Subcommand::Allocate(args) => ("Allocate", allocate(args)?, None),
-        Subcommand::Suspend(Target::Store { selector: Some(selector), id: _ }) => {
+        Subcommand::Store(StoreVerb::Allocate(args)) => ("Allocate", allocate(args)?, None),
+        Subcommand::Store(StoreVerb::Suspend(Stores { selector: Some(selector), id: _ })) => {
             ("Suspend", record!("Store", "where": selector), None)
         }
-        Subcommand::Resume(Target::Store { selector: Some(selector), id: _ }) => {
+        Subcommand::Store(StoreVerb::Resume(Stores { selector: Some(selector), id: _ })) => {
             ("Resume", record!("Store", "where": selector), None)
         }
-        Subcommand::BreakGlass(BreakGlass {
-            selector: Some(selector),
-            group,
-            lasts,
-            stores: _,
-        }) => {
-            let lasts = lasts.as_secs();
-            ("BreakGlass", record!("Stores", "where": selector, "group": group, "for": lasts), None)
-        }
-        Subcommand::Catalogue(CatalogueVerb::AllowHost { host, remove }) => {
+        Subcommand::Cluster(ClusterVerb::Catalogue(CatalogueVerb::AllowHost { host, remove })) => {
             ("Catalogue", record!("AllowHost", "host": host, "remove": remove), None)
         }
-        Subcommand::Catalogue(CatalogueVerb::Apply { file }) => {
+        Subcommand::Cluster(ClusterVerb::Catalogue(CatalogueVerb::Apply { file })) => {
             ("Catalogue", record!("Apply", "file": file), Some(file_digest(file)?))
         }
-        Subcommand::Catalogue(CatalogueVerb::ImportSets { file, layout }) => {
+        Subcommand::Cluster(ClusterVerb::Catalogue(CatalogueVerb::ImportSets { file, layout })) => {
             let arguments = record!("ImportSets", "file": file, "layout": layout);
             ("Catalogue", arguments, Some(file_digest(file)?))
         }
-        Subcommand::Suggest(SuggestVerb::AccessGroup { log, layout, name, narrow, create }) => {
-            let arguments = record!("AccessGroup",
-                "log": log, "layout": layout, "name": name, "narrow": narrow, "create": create);
-            ("Suggest", arguments, Some(file_digest(log)?))
-        }
-        Subcommand::Apply(Apply { file, prune, from_other_org, expect }) => {
+        Subcommand::Policy(PolicyVerb::Apply(Apply { file, prune, from_other_org, expect })) => {
             let arguments = if *from_other_org {
                 record!("Apply",
                     "file": file, "prune": prune, "expect": expect, "from_other_org": from_other_org)
@@ -138,6 +138,14 @@ fn allocate(args: &Allocate) -> Option<String> {
     Some(with_flag(record, "where", selector))
 }
 
+/// Only a change that selects stores by a condition depends on the current state.
+fn break_glass(args: &BreakGlass) -> Option<String> {
+    let BreakGlass { selector: Some(selector), group, lasts, stores: _ } = args else {
+        return None;
+    };
+    Some(record!("Stores", "where": selector, "group": group, "for": lasts.as_secs()))
+}
+
 /// Every change of a review depends on the time or on the current state.
 fn review(verb: &ReviewVerb) -> Option<String> {
     let decision = |args: &DecideRights| {
@@ -158,7 +166,7 @@ fn review(verb: &ReviewVerb) -> Option<String> {
         ReviewVerb::Confirm(args) => format!("Confirm({})", decision(args)),
         ReviewVerb::Revoke(args) => format!("Revoke({})", decision(args)),
         ReviewVerb::Close { id } => record!("Close", "id": id.to_string()),
-        ReviewVerb::Delete { id } => record!("Delete", "id": id.to_string()),
+        ReviewVerb::Remove { id } => record!("Delete", "id": id.to_string()),
         ReviewVerb::List | ReviewVerb::Show(_) | ReviewVerb::Export { .. } => return None,
     })
 }
@@ -200,9 +208,13 @@ fn access_group(verb: &GroupVerb) -> Option<String> {
         GroupVerb::Edit { group, name, description, grants, narrowings, widen } => record!("Edit",
             "group": group, "name": name, "description": description, "grants": grants,
             "narrowings": narrowings, "widen": widen),
-        GroupVerb::Deactivate { group } => record!("Deactivate", "group": group),
-        GroupVerb::Reactivate { group } => record!("Reactivate", "group": group),
+        GroupVerb::Suspend { group } => record!("Deactivate", "group": group),
+        GroupVerb::Resume { group } => record!("Reactivate", "group": group),
         GroupVerb::EndBreakGlass { store } => record!("EndBreakGlass", "store": store),
+        // `retry_key` encodes these under other names.
+        GroupVerb::BreakGlass(_) | GroupVerb::Suggest(_) => return None,
+        // The command does not depend on the time or on the current state.
+        GroupVerb::Default(_) => return None,
         GroupVerb::List { .. }
         | GroupVerb::Show { .. }
         | GroupVerb::Stores { .. }
@@ -219,6 +231,8 @@ fn access_control(verb: &ControlVerb) -> Option<String> {
         ControlVerb::Remove { control, force } => {
             record!("Remove", "control": control, "force": force)
         }
+        // The command does not depend on the time or on the current state.
+        ControlVerb::Scope(_) | ControlVerb::Entity(_) => return None,
         ControlVerb::List(_) | ControlVerb::Show { .. } => return None,
     })
 }
@@ -257,9 +271,6 @@ fn user_group(verb: &UserGroupVerb) -> Option<String> {
 /// The period of a rule can count from the time of the attempt.
 fn rule(verb: &RuleVerb) -> Option<String> {
     Some(match verb {
-        RuleVerb::Set(NewRule { id, group, allow, limits }) => {
-            record!("Set", "id": id, "group": group, "allow": allow, "limits": limits)
-        }
         RuleVerb::Create(NewRule { id, group, allow, limits }) => {
             record!("Create", "id": id, "group": group, "allow": allow, "limits": limits)
         }
@@ -325,7 +336,7 @@ fn user(verb: &UserVerb) -> Option<String> {
             record!("Move", "ids": ids, "to": to_place)
         }
         // The command does not depend on the time or on the current state.
-        UserVerb::Move { .. } => return None,
+        UserVerb::Move { .. } | UserVerb::Suspend { .. } | UserVerb::Resume { .. } => return None,
         UserVerb::List { .. } | UserVerb::Show { .. } | UserVerb::Scopes { .. } => return None,
     })
 }
@@ -353,14 +364,14 @@ fn role(verb: &RoleVerb) -> Option<String> {
             "role": role, "name": name, "description": description, "rights": rights),
         RoleVerb::Remove { role, force } => record!("Remove", "role": role, "force": force),
         // The command does not depend on the time or on the current state.
-        RoleVerb::Transfer(_) => return None,
+        RoleVerb::Transfer(_) | RoleVerb::EndpointPrivilege(_) => return None,
         RoleVerb::List(_) | RoleVerb::Show { .. } | RoleVerb::Privileges(_) => return None,
     })
 }
 
 fn application(verb: &ApplicationVerb) -> Option<String> {
     Some(match verb {
-        ApplicationVerb::Register {
+        ApplicationVerb::Create {
             id,
             name,
             kind,
@@ -404,8 +415,11 @@ fn application(verb: &ApplicationVerb) -> Option<String> {
             ApplicationRoles::Remove(args) => format!("Roles(Remove({}))", args.encode()),
         },
         // A command that generates a secret refuses `--request-id`.
-        ApplicationVerb::Register { without_key: false, .. }
-        | ApplicationVerb::RotateKey { .. } => return None,
+        ApplicationVerb::Create { without_key: false, .. } | ApplicationVerb::RotateKey { .. } => {
+            return None;
+        }
+        // The command does not depend on the time or on the current state.
+        ApplicationVerb::Suspend { .. } | ApplicationVerb::Resume { .. } => return None,
         ApplicationVerb::List(_) | ApplicationVerb::Show { .. } => return None,
     })
 }

@@ -4,7 +4,7 @@ use clap::Command;
 use clap::builder::StyledStr;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 
-use super::spellings::{current_path, find, readings};
+use super::synonyms::readings;
 use crate::escape::safe;
 
 const SUGGESTIONS_MAX: usize = 3;
@@ -64,13 +64,13 @@ pub(super) fn improve(
     path: &[String],
     rest: &[&str],
 ) -> clap::Error {
-    let path = current_path(path);
-    let Some(command) = find(program, &path) else { return error };
+    let command = path.iter().try_fold(program, |command, name| command.find_subcommand(name));
+    let Some(command) = command else { return error };
 
     match (error.kind(), rest.first()) {
         (ErrorKind::InvalidSubcommand, Some(word)) => {
             let typed = Vec::from_iter(path.iter().map(String::as_str).chain([*word]));
-            let advice = advise(program, command, &path, rest);
+            let advice = advise(program, command, path, rest);
             let message = format!("unknown command `{}`: {advice}\n", safe(&typed.join(" ")));
             clap::Error::raw(ErrorKind::InvalidSubcommand, message)
         }
@@ -100,7 +100,10 @@ fn advise(program: &Command, command: &Command, path: &[String], rest: &[&str]) 
     if path.is_empty() {
         return "run `bailiwick --help` to list the commands".to_owned();
     }
-    format!("expected {}", Vec::from_iter(visible(command).map(Command::get_name)).join(", "))
+    format!(
+        "expected {}",
+        Vec::from_iter(command.get_subcommands().map(Command::get_name)).join(", ")
+    )
 }
 
 /// The commands that have most of the typed words, including one of `rest`.
@@ -157,13 +160,9 @@ impl<'a> Guess<'a> {
     }
 }
 
-fn visible(command: &Command) -> impl Iterator<Item = &Command> {
-    command.get_subcommands().filter(|child| !child.is_hide_set())
-}
-
 fn all_paths(command: &Command) -> Vec<Vec<&str>> {
     let mut paths = Vec::new();
-    for child in visible(command) {
+    for child in command.get_subcommands() {
         let name = vec![child.get_name()];
         let below = all_paths(child).into_iter().map(|path| [name.clone(), path].concat());
         paths.extend(std::iter::once(name.clone()).chain(below));

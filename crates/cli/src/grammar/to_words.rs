@@ -1,8 +1,10 @@
 //! Makes the command line for a command: the reverse of `build`. Also quotes it for a shell.
 
 use bailiwick_policy::access::{Class, Grant, Levels, Narrow};
+use bailiwick_policy::action_resource::ActionResource;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, ResourceId};
+use bailiwick_policy::moment::moment;
 use bailiwick_policy::object::CredentialKind;
 
 /// The arguments after `bailiwick`, without the organisation. None if the command has no subcommand
@@ -12,7 +14,7 @@ pub fn to_words(command: &Command) -> Option<Vec<String>> {
     let mut say = |words: &[&str]| line.extend(words.iter().map(|word| (*word).to_owned()));
     match command {
         Command::Allocate { stores, tills, group, observe, .. } if tills.is_empty() => {
-            say(&["allocate"]);
+            say(&["store", "allocate"]);
             match group {
                 Some(group) => say(&["--group", &group.0]),
                 None => say(&["--clear"]),
@@ -22,21 +24,15 @@ pub fn to_words(command: &Command) -> Option<Vec<String>> {
             }
             stores.iter().for_each(|store| say(&[store.as_str()]));
         }
-        Command::SetDefault { group: None, .. } => say(&["default", "clear"]),
+        Command::SetDefault { group: None, .. } => say(&["access-group", "default", "clear"]),
         Command::SetDefault { group: Some(group), observe, .. } => {
-            say(&["default", "set", &group.0]);
+            say(&["access-group", "default", "set", &group.0]);
             if *observe {
                 say(&["--observe"]);
             }
         }
-        Command::Suspend { target } => {
-            say(&["suspend"]);
-            line.extend(target_words(target)?);
-        }
-        Command::Resume { target } => {
-            say(&["resume"]);
-            line.extend(target_words(target)?);
-        }
+        Command::Suspend { target } => line.extend(target_words("suspend", target)?),
+        Command::Resume { target } => line.extend(target_words("resume", target)?),
         Command::CreateGroup { name, description, grants, .. } => {
             say(&["access-group", "create", name.as_str()]);
             if !description.is_empty() {
@@ -59,8 +55,8 @@ pub fn to_words(command: &Command) -> Option<Vec<String>> {
                     .flat_map(|(resource, class)| ["--widen".to_owned(), cell(resource, *class)]),
             );
         }
-        Command::DeactivateGroup { group, .. } => say(&["access-group", "deactivate", &group.0]),
-        Command::ReactivateGroup { group, .. } => say(&["access-group", "reactivate", &group.0]),
+        Command::DeactivateGroup { group, .. } => say(&["access-group", "suspend", &group.0]),
+        Command::ReactivateGroup { group, .. } => say(&["access-group", "resume", &group.0]),
         Command::Revert { of, .. } => say(&["undo", &of.to_string()]),
         Command::CreateOrg { org, name, owner, owner_name } => {
             say(&[
@@ -106,7 +102,7 @@ pub fn to_words(command: &Command) -> Option<Vec<String>> {
     Some(line)
 }
 
-fn target_words(target: &ObjectId) -> Option<[String; 2]> {
+fn target_words(verb: &str, target: &ObjectId) -> Option<[String; 3]> {
     let (kind, id) = match target {
         ObjectId::Org(org) => ("org", org.to_string()),
         ObjectId::Zone(_, zone) => ("zone", zone.to_string()),
@@ -117,7 +113,7 @@ fn target_words(target: &ObjectId) -> Option<[String; 2]> {
         ObjectId::Application(_, application) => ("application", application.to_string()),
         _never_suspended => return None,
     };
-    Some([kind.to_owned(), id])
+    Some([kind.to_owned(), verb.to_owned(), id])
 }
 
 fn cell(resource: &ResourceId, class: Class) -> String {
@@ -144,6 +140,23 @@ pub fn cell_words(grant: &Grant) -> Vec<String> {
         words.extend([flag.to_owned(), format!("{cell}={}", endpoints.join(","))]);
     }
     words
+}
+
+/// The arguments `WHAT [NAME=VALUE]…` for the action and the resource of a check request.
+pub fn access_words(action: &str, resource: &str) -> Vec<String> {
+    if let Ok(Some(named)) = ActionResource::parse(resource) {
+        let mut words = vec![format!("{}/{}", named.entity, named.action)];
+        words.extend(named.properties.iter().map(|(name, value)| format!("{name}={value}")));
+        words.extend(named.time.map(|time| format!("time={}", moment(time))));
+        return words;
+    }
+
+    match resource.split_once(':') {
+        Some(("module", module)) => vec![format!("{module}={action}")],
+        Some(("scope", scope)) => vec![scope.to_owned()],
+        Some(("endpoint", path)) => vec![action.to_owned(), path.to_owned()],
+        Some(_) | None => vec![action.to_owned(), resource.to_owned()],
+    }
 }
 
 /// Joins arguments into a line, quoted for a shell.

@@ -5,7 +5,8 @@ use std::path::Path;
 use bailiwick_admin::yaml::{FILE_BYTES_MAX, YamlError};
 
 use crate::args::{
-    ActionsVerb, Apply, CatalogueVerb, Diff, EntityVerb, Lint, LintVerb, Subcommand,
+    ActionsVerb, Apply, CatalogueVerb, ClusterVerb, ControlVerb, Diff, EntityVerb, Lint, LintVerb,
+    PolicyVerb, Subcommand,
 };
 use crate::exit::CliError;
 use crate::input::{file_error, is_stdin, read_at_most};
@@ -36,12 +37,17 @@ pub(crate) fn reads_stdin(subcommand: &Subcommand) -> bool {
         words.any(|word| word == "-")
     };
     match subcommand {
-        Subcommand::Apply(Apply { file, .. })
-        | Subcommand::Catalogue(CatalogueVerb::Apply { file })
-        | Subcommand::Diff(Diff { file: Some(file), .. })
-        | Subcommand::Entity(EntityVerb::Actions(ActionsVerb::Set { file: Some(file), .. }))
-        | Subcommand::Lint(Lint { what: Some(LintVerb::Policy { file }), .. }) => is_stdin(file),
-        Subcommand::Test(args) => {
+        Subcommand::Policy(
+            PolicyVerb::Apply(Apply { file, .. })
+            | PolicyVerb::Diff(Diff { file: Some(file), .. })
+            | PolicyVerb::Lint(Lint { what: Some(LintVerb::Policy { file }), .. }),
+        )
+        | Subcommand::Cluster(ClusterVerb::Catalogue(CatalogueVerb::Apply { file }))
+        | Subcommand::AccessControl(ControlVerb::Entity(EntityVerb::Actions(ActionsVerb::Set {
+            file: Some(file),
+            ..
+        }))) => is_stdin(file),
+        Subcommand::Policy(PolicyVerb::Test(args)) => {
             args.files.iter().any(|file| is_stdin(file)) || assumes_stdin(&args.given)
         }
         Subcommand::Explain(question) => assumes_stdin(&question.given),

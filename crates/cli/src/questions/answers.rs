@@ -10,7 +10,7 @@ use bailiwick_rpc::api::{At, CheckRequest};
 use bailiwick_rpc::call::{ActionsRequest, ExplainRequest};
 
 use super::who_can::read_actions;
-use crate::args::{Asked, Question};
+use super::words::{Access, Resolved};
 use crate::context::Context;
 use crate::output::limit_table::{clause, compare_amount};
 
@@ -18,7 +18,7 @@ use crate::output::limit_table::{clause, compare_amount};
 pub(super) fn headline(
     decision: &Decision,
     name: &str,
-    asked: &Asked,
+    access: &Access,
     time: Option<Tick>,
 ) -> String {
     let may = match decision.decision.as_str() {
@@ -26,11 +26,12 @@ pub(super) fn headline(
         "deny" => "may not",
         _ => "may or may not",
     };
-    let place = asked.place.as_deref().map(|it| format!(" at {}", it.trim_start_matches("store:")));
+    let place =
+        access.place.as_deref().map(|it| format!(" at {}", it.trim_start_matches("store:")));
     let circumstances = [place, time.map(|time| format!(" on {}", moment(time)))];
 
     let circumstances = String::from_iter(circumstances.into_iter().flatten());
-    format!("{}: {name} {may} {}{circumstances}", decision.decision, deed(asked))
+    format!("{}: {name} {may} {}{circumstances}", decision.decision, deed(access))
 }
 
 /// If a test has failed and the request lacks a value, compares its amount with each limit that the
@@ -86,10 +87,10 @@ pub(super) async fn cause(
 /// One line for each rule or row of the action that the subject holds, at any place.
 pub(super) async fn held_rules(
     context: &Context<'_>,
-    question: &Question,
+    question: &Resolved,
     decision: &Decision,
 ) -> Vec<String> {
-    let Asked { table: Some(entity), act: Some(action), .. } = &question.asked else {
+    let Access { table: Some(entity), action: Some(action), .. } = &question.access else {
         return Vec::new();
     };
 
@@ -106,9 +107,9 @@ pub(super) fn as_typed(sentence: &str) -> String {
     sentence.replace('`', "").replace(" resource.", " ")
 }
 
-fn deed(asked: &Asked) -> String {
-    let Asked { action, resource, module, scope, table, act, .. } = asked;
-    let verb = act.as_deref().or(action.as_deref()).unwrap_or_default();
+fn deed(access: &Access) -> String {
+    let Access { action, resource, module, scope, table, .. } = access;
+    let verb = action.as_deref().unwrap_or_default();
 
     match (scope, table.as_ref().or(module.as_ref()).or(resource.as_ref())) {
         (Some(scope), _) => format!("use scope {scope}"),

@@ -13,9 +13,9 @@ use bailiwick_rpc::call::ExplainRequest;
 use serde::Serialize;
 
 use super::answers;
-use super::words::{self, Resolved};
+use super::words::{self, Access, Resolved};
 use crate::api::CallError;
-use crate::args::{Asked, Question};
+use crate::args::Question;
 use crate::context::Context;
 use crate::context::instants::Concerned;
 use crate::exit::{CliError, Exit};
@@ -51,16 +51,16 @@ pub(crate) struct DecisionView {
     /// The error message if the request named a place or a sub-module that does not exist.
     #[serde(skip)]
     unknown_target: Option<String>,
-    /// Whom a question in words was found to be about.
+    /// Whom the question was found to be about.
     #[serde(skip_serializing_if = "Option::is_none")]
     subject: Option<String>,
-    /// The time that a question in words names.
+    /// The time that the question names.
     #[serde(skip_serializing_if = "Option::is_none")]
     time: Option<String>,
-    /// The place of a question in words, which may be its subject's only store.
+    /// The place of the question, which may be its subject's only store.
     #[serde(skip_serializing_if = "Option::is_none")]
     place: Option<String>,
-    /// The lines that answer a question in words.
+    /// The lines that answer the question.
     #[serde(skip)]
     answer: Vec<String>,
 }
@@ -73,14 +73,14 @@ pub(crate) async fn check(
     if !question.given.is_empty() {
         return Err(CliError::Usage("--if is not supported by `check`: use `explain`".to_owned()));
     }
-    let Resolved { question, name } = match words::question(context, question).await {
+    let resolved = match words::question(context, question).await {
         Ok(resolved) => resolved,
         Err(error) => return CheckResult::of_error(error),
     };
-    let request = request(context, &question).await?;
+    let request = request(context, question, &resolved).await?;
 
     // A live check never grants a right outside its period, so a fixed time needs `explain`.
-    let reply = match question.asked.time {
+    let reply = match resolved.access.time {
         Some(_) => context.api.call(ExplainRequest::new(request.clone())).await.map(|it| it.reply),
         None => context.api.call(request.clone()).await,
     };
@@ -91,9 +91,9 @@ pub(crate) async fn check(
 
     let is_decided = exit_code(&reply.decision) != Exit::Indeterminate;
     let stale = is_decided && context.api.is_stale(reply.staleness_ms);
-    let mut view = DecisionView { stale, ..DecisionView::new(&reply, &question) };
-    if let Some(name) = name.filter(|_| is_decided) {
-        view.start_answer(&name, &question.asked, &request);
+    let mut view = DecisionView { stale, ..DecisionView::new(&reply, &resolved) };
+    if is_decided {
+        view.start_answer(&resolved, &request);
         if !context.common.json {
             view.answer.extend(answers::limits(context, &request, &view.decision).await);
             view.answer.push(answers::cause(context, request, &view.decision).await);
@@ -106,7 +106,7 @@ pub(crate) async fn check(
 /// it assumes.
 pub(crate) async fn explain(
     context: &Context<'_>,
-    Resolved { question, name }: &Resolved,
+    question: &Resolved,
     request: CheckRequest,
 ) -> Result<CheckResult, CliError> {
     let reply = match context.api.call(ExplainRequest::new(request.clone())).await {
@@ -118,8 +118,8 @@ pub(crate) async fn explain(
         is_explain: true,
         ..DecisionView::new(&reply.reply, question)
     };
-    if let (Some(name), Some(explanation)) = (name, view.explanation.clone()) {
-        view.start_answer(name, &question.asked, &request);
+    if let Some(explanation) = view.explanation.clone() {
+        view.start_answer(question, &request);
 
         // The subject's present rules say nothing about an assumed change.
         let shows_rules = request.given.is_empty() && !context.common.json;
@@ -179,21 +179,24 @@ pub(crate) fn current_line(now: &CurrentDecision) -> String {
 pub(crate) async fn request(
     context: &Context<'_>,
     question: &Question,
+    Resolved { subject, access, .. }: &Resolved,
 ) -> Result<CheckRequest, CliError> {
-    validate_subject(&question.subject)?;
-    let mut asked = question.asked.clone();
-    if asked.table.is_some() && asked.time.is_none() {
-        asked.time = context.common.pinned_time().map(moment);
+    Subject::parse(subject).map_err(|error| CliError::Usage(error.to_string()))?;
+
+    let mut access = access.clone();
+    if access.table.is_some() && access.time.is_none() {
+        access.time = context.common.pinned_time().map(moment);
     }
-    let (action, resource) = action_and_resource(context, &asked).await?;
+    let (action, resource) = action_and_resource(context, &access).await?;
+
     Ok(CheckRequest {
         org: context.org.as_ref().map(ToString::to_string),
-        subject: question.subject.clone(),
+        subject: subject.clone(),
         action,
         resource,
         at: context.at(),
         context: CheckContext {
-            place: question.asked.place.clone(),
+            place: access.place,
             instance: question.instance,
             created_by: person(context, question.created_by.as_deref()).await?,
             assigned_to: person(context, question.assigned_to.as_deref()).await?,
@@ -212,38 +215,33 @@ async fn person(context: &Context<'_>, name: Option<&str>) -> Result<Option<Stri
     Ok(Some(user.as_deref().map_or(name, |id| id.trim_start_matches("user:")).to_owned()))
 }
 
-fn validate_subject(text: &str) -> Result<(), CliError> {
-    Subject::parse(text).map(drop).map_err(|error| CliError::Usage(format!("--subject: {error}")))
-}
-
-/// The action and the resource of a request, from the flags.
+/// The action and the resource of a request.
 pub(crate) async fn action_and_resource(
     context: &Context<'_>,
-    flags: &Asked,
+    access: &Access,
 ) -> Result<(String, String), CliError> {
-    let time = timestamp(context, flags).await?;
+    let time = timestamp(context, access).await?;
     let target = Target {
-        table: flags.table.as_deref(),
-        properties: &flags.properties,
+        table: access.table.as_deref(),
+        properties: &access.properties,
         time: time.as_deref(),
-        module: flags.module.as_deref(),
-        scope: flags.scope.as_deref(),
-        entity: flags.entity.as_deref(),
-        verb: flags.act.as_deref(),
-        resource: flags.resource.as_deref(),
-        action: flags.action.as_deref(),
+        module: access.module.as_deref(),
+        scope: access.scope.as_deref(),
+        resource: access.resource.as_deref(),
+        action: access.action.as_deref(),
+        ..Target::default()
     };
     target.action_and_resource().map_err(|error| CliError::Usage(error.to_string()))
 }
 
 /// The value of `--time` in RFC 3339 format.
-async fn timestamp(context: &Context<'_>, flags: &Asked) -> Result<Option<String>, CliError> {
-    let Some(text) = flags.time.as_deref().filter(|text| parse_time(text).is_err()) else {
-        return Ok(flags.time.clone());
+async fn timestamp(context: &Context<'_>, access: &Access) -> Result<Option<String>, CliError> {
+    let Some(text) = access.time.as_deref().filter(|text| parse_time(text).is_err()) else {
+        return Ok(access.time.clone());
     };
 
     let time = parse_ahead(text).map_err(|cause| CliError::Usage(format!("--time: {cause}")))?;
-    let concerned = Concerned::at_flag(flags.place.as_deref());
+    let concerned = Concerned::at_flag(access.place.as_deref());
     Ok(context.instant("--time", Some(&time), &concerned).await?.map(moment))
 }
 
@@ -287,18 +285,18 @@ impl CheckResult {
 }
 
 impl DecisionView {
-    fn start_answer(&mut self, name: &str, asked: &Asked, request: &CheckRequest) {
+    fn start_answer(&mut self, Resolved { name, access, .. }: &Resolved, request: &CheckRequest) {
         let action = ActionResource::parse(&request.resource).ok().flatten();
         let time = action.and_then(|action| action.time);
 
         self.subject = Some(request.subject.clone());
-        self.place = asked.place.clone();
+        self.place = access.place.clone();
         self.time = time.map(moment);
-        self.answer = vec![answers::headline(&self.decision, name, asked, time)];
+        self.answer = vec![answers::headline(&self.decision, name, access, time)];
     }
 
-    fn new(reply: &CheckReply, question: &Question) -> Self {
-        let Asked { place, module, resource, .. } = &question.asked;
+    fn new(reply: &CheckReply, question: &Resolved) -> Self {
+        let Access { place, module, resource, .. } = &question.access;
         let module = module.as_deref().or(resource.as_deref());
         Self {
             decision: reply.into(),

@@ -63,12 +63,13 @@ pub(crate) async fn request(
     context: &Context<'_>,
     args: &WhoCan,
 ) -> Result<HoldersRequest, CliError> {
-    let (action, resource) = action_and_resource(context, &args.asked).await?;
+    let access = super::words::access(context, &args.asked).await?;
+    let (action, resource) = action_and_resource(context, &access).await?;
     Ok(HoldersRequest {
         org: Some(context.org().await?),
         action,
         resource,
-        context: CheckContext { place: args.asked.place.clone(), ..CheckContext::default() },
+        context: CheckContext { place: access.place, ..CheckContext::default() },
         kind: args.kind.map(|kind| kind.word().to_owned()),
         at: context.at(),
         ..HoldersRequest::default()

@@ -27,7 +27,7 @@ use crate::output::render::{Block, Render, Text};
 /// The number of matrix columns that fit in a spreadsheet, next to the three of the row heading.
 const SPREADSHEET_COLUMNS: usize = 16_384 - 3;
 
-/// The result of `matrix`.
+/// The result of `policy matrix`.
 #[derive(Serialize)]
 pub(crate) struct MatrixOutput {
     #[serde(flatten)]

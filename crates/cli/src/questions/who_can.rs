@@ -40,7 +40,7 @@ pub(crate) async fn what_can(
     context: &Context<'_>,
     args: &WhatCan,
 ) -> Result<WhatCanView, CliError> {
-    let subject = match args.who.as_ref().or(args.subject.as_ref()) {
+    let subject = match &args.who {
         Some(who) => context.names().subject(who).await?,
         None => String::new(),
     };

@@ -1,4 +1,4 @@
-//! Resolves a question in words, such as `kit refund/issue amount=80`, to its flags.
+//! Resolves a question in words, such as `kit refund/issue amount=80`, to its parts.
 
 use bailiwick_admin::check::Target;
 use bailiwick_policy::ids::ObjectId;
@@ -7,7 +7,7 @@ use bailiwick_policy::place::Place;
 use bailiwick_policy::report::list::Item;
 use bailiwick_rpc::call::{GetRequest, WhoAmIRequest};
 
-use crate::args::{Asked, Question, WhoCan};
+use crate::args::{Asked, Question};
 use crate::context::Context;
 use crate::context::names::is_unseen;
 use crate::exit::CliError;
@@ -17,31 +17,39 @@ const METHODS: [&str; 7] = ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OP
 /// The parts of a request that have properties.
 const SOURCES: [&str; 3] = ["resource", "action", "context"];
 
-/// A question with only flags, and the name of its subject if it was asked in words.
+/// The access that a question names.
+#[derive(Clone)]
+pub(crate) struct Access {
+    /// The method of a call, or the action on a sub-module, a node or a type of resource.
+    pub action: Option<String>,
+    /// A path, or `entity:ID`.
+    pub resource: Option<String>,
+    pub module: Option<String>,
+    pub scope: Option<String>,
+    /// The type of resource whose rules and action table decide.
+    pub table: Option<String>,
+    pub properties: Vec<(String, String)>,
+    pub time: Option<String>,
+    pub place: Option<String>,
+}
+
+/// The subject of a question, as `KIND:ID` and by name, and its access.
 pub(crate) struct Resolved {
-    pub question: Question,
-    pub name: Option<String>,
+    pub subject: String,
+    pub name: String,
+    pub access: Access,
 }
 
 pub(crate) async fn question(
     context: &Context<'_>,
     typed: &Question,
 ) -> Result<Resolved, CliError> {
-    if typed.asked.words.is_empty() {
-        let subject = match typed.subject.as_str() {
-            "" => String::new(),
-            who => context.names().subject(who).await?,
-        };
-        let asked = asked(context, &typed.asked).await?;
-        return Ok(Resolved { question: Question { subject, asked, ..typed.clone() }, name: None });
-    }
-
     let (who, what) = match typed.asked.words.split_first() {
-        _ if !typed.subject.is_empty() => (Some(&typed.subject), typed.asked.words.as_slice()),
         Some((who, what)) if !is_about_caller(&typed.asked.words) => (Some(who), what),
         Some(_) | None => (None, typed.asked.words.as_slice()),
     };
-    let mut asked = asked(context, &Asked { words: what.to_vec(), ..typed.asked.clone() }).await?;
+    let asked = Asked { words: what.to_vec(), ..typed.asked.clone() };
+    let mut access = access(context, &asked).await?;
     let subject = match who {
         Some(who) => context.names().subject(who).await?,
         None => caller(context).await?,
@@ -51,32 +59,21 @@ pub(crate) async fn question(
         Some(Item::User { user }) => Some(user),
         Some(_) | None => None,
     };
-    let names_place = asked.properties.iter().any(|(name, _)| name == "resource.place");
-    if asked.place.is_none() && !names_place {
-        asked.place = user.as_deref().and_then(only_store);
-        if asked.place.is_some() && !typed.given.is_empty() {
+    let names_place = access.properties.iter().any(|(name, _)| name == "resource.place");
+    if access.place.is_none() && !names_place {
+        access.place = user.as_deref().and_then(only_store);
+        if access.place.is_some() && !typed.given.is_empty() {
             let message = "--if needs --place, because the change may move the user";
             return Err(CliError::Usage(message.to_owned()));
         }
     }
 
     let name = user.map_or_else(|| subject.replacen(':', " ", 1), |user| user.name.to_string());
-    Ok(Resolved { question: Question { subject, asked, ..typed.clone() }, name: Some(name) })
-}
-
-pub(crate) async fn who_can(context: &Context<'_>, typed: &WhoCan) -> Result<WhoCan, CliError> {
-    Ok(WhoCan { asked: asked(context, &typed.asked).await?, ..typed.clone() })
+    Ok(Resolved { subject, name, access })
 }
 
 /// Resolves `WHAT [NAME=VALUE]…`, and a place that is given by its code.
-async fn asked(context: &Context<'_>, typed: &Asked) -> Result<Asked, CliError> {
-    let mut asked = if typed.words.is_empty() { typed.clone() } else { as_flags(typed)? };
-
-    asked.place = context.names().asked_place(asked.place.as_deref()).await?;
-    Ok(asked)
-}
-
-fn as_flags(typed: &Asked) -> Result<Asked, CliError> {
+pub(crate) async fn access(context: &Context<'_>, typed: &Asked) -> Result<Access, CliError> {
     let (values, what): (Vec<&str>, Vec<&str>) =
         typed.words.iter().map(String::as_str).partition(|word| is_value(word));
     let what = what.join(" ");
@@ -84,20 +81,22 @@ fn as_flags(typed: &Asked) -> Result<Asked, CliError> {
         Target::from_spelling(&what).map_err(|error| CliError::Usage(error.to_string()))?;
 
     let owned = |text: Option<&str>| text.map(str::to_owned);
-    let mut asked = Asked {
-        words: Vec::new(),
-        action: owned(target.action),
+    let mut access = Access {
+        action: owned(target.verb.or(target.action)),
         resource: owned(target.resource),
         module: owned(target.module),
         scope: owned(target.scope),
         table: owned(target.table),
-        act: owned(target.verb),
-        ..typed.clone()
+        properties: Vec::new(),
+        time: typed.time.clone(),
+        place: typed.place.clone(),
     };
     for (name, value) in values.into_iter().filter_map(|word| word.split_once('=')) {
-        add_value(&mut asked, name, value)?;
+        add_value(&mut access, name, value)?;
     }
-    Ok(asked)
+
+    access.place = context.names().asked_place(access.place.as_deref()).await?;
+    Ok(access)
 }
 
 /// Whether the words are a whole access, so that none of them is the subject.
@@ -115,11 +114,11 @@ fn is_value(word: &str) -> bool {
     word.split_once('=').is_some_and(|(name, _)| !name.contains(['/', ' ']))
 }
 
-fn add_value(asked: &mut Asked, name: &str, value: &str) -> Result<(), CliError> {
+fn add_value(access: &mut Access, name: &str, value: &str) -> Result<(), CliError> {
     let flag = match name {
-        "place" => &mut asked.place,
-        "time" => &mut asked.time,
-        "creator" => return add_value(asked, "created_by", value),
+        "place" => &mut access.place,
+        "time" => &mut access.time,
+        "creator" => return add_value(access, "created_by", value),
         // As a property, this would leave the question at the subject's own store.
         "at" | "store" | "zone" | "till" => {
             return Err(CliError::Usage(format!(
@@ -129,7 +128,7 @@ fn add_value(asked: &mut Asked, name: &str, value: &str) -> Result<(), CliError>
         _ => {
             let has_source = name.split('.').next().is_some_and(|it| SOURCES.contains(&it));
             let name = if has_source { name.to_owned() } else { format!("resource.{name}") };
-            asked.properties.push((name, value.to_owned()));
+            access.properties.push((name, value.to_owned()));
             return Ok(());
         }
     };

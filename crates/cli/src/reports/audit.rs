@@ -28,6 +28,7 @@ use serde::Serialize;
 
 pub(crate) use stream::{export, stream};
 
+use super::{denies, usage};
 use crate::api::{Api, CallError};
 use crate::args::{AuditFilter, AuditVerb};
 use crate::commands::{bundle, deferred};
@@ -68,6 +69,11 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a AuditVerb) -> Actio
             list(context, AuditQuery { text: text.clone(), ..query }, limit.unwrap_or(LISTED), page)
                 .await
         }),
+        AuditVerb::Denies(args) if args.follow => Action::Follow(Follow::Denies(args)),
+        AuditVerb::Denies(args) => Action::query(denies::list(context, args)),
+        AuditVerb::Usage(args) => Action::query(usage::usage(context, args)),
+        AuditVerb::Watch(args) => Action::Follow(Follow::Changes(args)),
+        AuditVerb::Notify(args) => Action::Follow(Follow::Notices(args)),
         AuditVerb::Show { revision } => Action::query(show_entry(context, Revision(*revision))),
         AuditVerb::Undone { file } => Action::query(undone::list(context, file)),
         AuditVerb::Verify => {

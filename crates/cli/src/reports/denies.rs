@@ -77,7 +77,7 @@ impl Printed {
     }
 }
 
-/// The result of `denies`.
+/// The result of `audit denies`.
 #[derive(Serialize)]
 pub(crate) struct DeniesView {
     #[serde(flatten)]

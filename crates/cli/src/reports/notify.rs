@@ -65,7 +65,7 @@ enum Round {
     },
 }
 
-/// Runs `notify`.
+/// Runs `audit notify`.
 pub(crate) async fn notify(
     context: &Context<'_>,
     args: &Notify,

@@ -3,7 +3,10 @@
 use bailiwick_policy::ids::{Revision, Tick};
 use bailiwick_rpc::api::{At, AuditQuery, RevisionAtRequest};
 
-use crate::args::{AsOf, Common, ProposalVerb, Subcommand};
+use crate::args::{
+    AsOf, AuditVerb, CatalogueVerb, ClusterVerb, Common, GroupVerb, PolicyVerb, ProposalVerb,
+    Subcommand,
+};
 use crate::context::Context;
 use crate::context::instants::Concerned;
 use crate::exit::CliError;
@@ -92,16 +95,19 @@ fn ensure_reads_the_past(context: &Context<'_>, subcommand: &Subcommand) -> Resu
         Err(CliError::Usage(format!("--as-of cannot be used with this command: {advice}")))
     };
     match subcommand {
-        Subcommand::Audit(_) => instead("use --since and --until"),
         Subcommand::WhoCan(args) if args.during.is_some() => instead("--during selects the time"),
-        Subcommand::Denies(_) => instead("use --since"),
-        Subcommand::Diff(_) => instead("specify revisions, which `audit list --until` shows"),
-        Subcommand::Cluster(_)
-        | Subcommand::Jobs { .. }
-        | Subcommand::Lint(_)
-        | Subcommand::Proposal(ProposalVerb::Show { .. })
-        | Subcommand::Suggest(_)
-        | Subcommand::Usage(_) => refuse(context.common),
+        Subcommand::Audit(AuditVerb::Denies(_)) => instead("use --since"),
+        Subcommand::Policy(PolicyVerb::Diff(_)) => {
+            instead("specify revisions, which `audit list --until` shows")
+        }
+        Subcommand::Cluster(ClusterVerb::Catalogue(CatalogueVerb::Show)) => Ok(()),
+        Subcommand::AccessGroup(GroupVerb::Suggest(_))
+        | Subcommand::Audit(AuditVerb::Usage(_) | AuditVerb::Watch(_) | AuditVerb::Notify(_))
+        | Subcommand::Cluster(_)
+        | Subcommand::Import(_)
+        | Subcommand::Policy(PolicyVerb::Lint(_))
+        | Subcommand::Proposal(ProposalVerb::Show { .. }) => refuse(context.common),
+        Subcommand::Audit(_) => instead("use --since and --until"),
         _ => match dispatch::action(context, subcommand) {
             Action::Query(_) | Action::Download(Download::Export(_)) => Ok(()),
             _ => refuse(context.common),

@@ -8,13 +8,14 @@ use futures::TryFutureExt;
 
 use crate::api::CallError;
 use crate::args::{
-    AnyMatrix, Cli, ClusterVerb, Lint, ProposalVerb, Question, Subcommand, TestFiles, Verb,
+    AnyMatrix, Cli, ClusterVerb, ImportVerb, Lint, PolicyVerb, ProposalVerb, Question, Subcommand,
+    TestFiles, Verb,
 };
 use crate::cluster::members;
 use crate::commands::{
-    access_groups, allocate, applications, credential, directories, endpoints, enrolment,
-    exclusions, followers, groups, hours, issuers, orgs, places, platform, proposals, roles, rules,
-    schedules, scopes, sets, suggest, suspend, users,
+    access_groups, applications, credential, directories, endpoints, enrolment, exclusions,
+    followers, groups, orgs, places, platform, proposals, reviews, roles, rules, schedules, scopes,
+    sets, users,
 };
 use crate::context::{Context, read};
 use crate::exit::CliError;
@@ -23,8 +24,8 @@ use crate::files::{diff, jobs, lint, policy_tests};
 use crate::output::new_file;
 use crate::questions::check::CheckResult;
 use crate::questions::{check, compare, holders, matrix, tenures, who_can, whoami, words};
-use crate::reports::{audit, denies, usage};
-use crate::write::action::{Action, Change, Download, Follow, Plan};
+use crate::reports::audit;
+use crate::write::action::{Action, Change, Download, Plan};
 use crate::write::secret::NewSecret;
 use crate::{cluster, files};
 
@@ -33,26 +34,13 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, subcommand: &'a Subcommand) -
     match subcommand {
         Subcommand::Check(question) => Action::query(check::check(context, question)),
         Subcommand::Explain(question) => Action::query(explain(context, question)),
-        Subcommand::WhoCan(args) if args.during.is_some() => Action::query(async {
-            tenures::who_could(context, &words::who_can(context, args).await?).await
-        }),
-        Subcommand::WhoCan(args) => Action::query(async {
-            holders::who_can(context, &words::who_can(context, args).await?).await
-        }),
+        Subcommand::WhoCan(args) if args.during.is_some() => {
+            Action::query(tenures::who_could(context, args))
+        }
+        Subcommand::WhoCan(args) => Action::query(holders::who_can(context, args)),
         Subcommand::WhatCan(args) => Action::query(who_can::what_can(context, args)),
-        Subcommand::Compare(args) => Action::query(compare::compare(context, args)),
-        Subcommand::Matrix(AnyMatrix::Actions { out }) => match new_file::named(out.as_deref()) {
-            Some(path) => Action::query(matrix::actions::save(context, path)),
-            None => Action::query(matrix::actions::read(context)),
-        },
-        Subcommand::Matrix(AnyMatrix::Grants(verb)) => Action::query(matrix::matrix(context, verb)),
-        Subcommand::Test(args) => Action::query(test(context, args)),
         Subcommand::Whoami => Action::query(whoami::whoami(context)),
 
-        Subcommand::Allocate(args) => Action::commands(allocate::commands(context, args)),
-        Subcommand::BreakGlass(args) => Action::commands(platform::break_glass(context, args)),
-        Subcommand::Suspend(target) => Action::commands(suspend::commands(context, target, false)),
-        Subcommand::Resume(target) => Action::commands(suspend::commands(context, target, true)),
         Subcommand::Undo { revision } => Action::command(audit::undo(context, Revision(*revision))),
 
         Subcommand::Org(verb) => orgs::action(context, verb),
@@ -60,74 +48,30 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, subcommand: &'a Subcommand) -
         Subcommand::Concept(verb) => places::tree_action(context, places::Tree::Concepts, verb),
         Subcommand::Store(verb) => places::store_action(context, verb),
         Subcommand::Till(verb) => places::till_action(context, verb),
-        Subcommand::Resource(verb) => endpoints::resource_action(context, verb),
         Subcommand::Endpoint(verb) => endpoints::action(context, verb),
         Subcommand::AccessGroup(verb) => access_groups::action(context, verb),
-        Subcommand::Default(verb) => access_groups::default_action(context, verb),
-        Subcommand::Scope(verb) => scopes::scope_action(context, verb),
-        Subcommand::Entity(verb) => scopes::entity_action(context, verb),
         Subcommand::AccessControl(verb) => scopes::control_action(context, verb),
         Subcommand::Rule(verb) => rules::action(context, verb),
-        Subcommand::Hours(verb) => hours::action(context, verb),
         Subcommand::UserGroup(verb) => groups::action(context, verb),
         Subcommand::User(verb) => users::action(context, verb),
         Subcommand::PermissionSet(verb) => sets::action(context, verb),
         Subcommand::Role(verb) => roles::action(context, verb),
         Subcommand::Follower(verb) => followers::action(context, verb),
-        Subcommand::Exclusion(verb) => exclusions::action(context, verb),
-        Subcommand::Module(verb) => sets::module_action(context, verb),
-        Subcommand::EndpointPrivilege(verb) => roles::endpoint_privilege_action(context, verb),
         Subcommand::Application(verb) => applications::action(context, verb),
         Subcommand::Directory(verb) => directories::action(context, verb),
-        Subcommand::Issuer(verb) => issuers::action(context, verb),
-        Subcommand::Catalogue(verb) => platform::action(context, verb),
         Subcommand::Credential(verb) => credential::action(context, verb),
 
-        Subcommand::Apply(args) => Action::Change(Change::Apply(args)),
-        Subcommand::Import(args) => Action::Import(args),
+        Subcommand::Policy(verb) => policy_action(context, verb),
+        Subcommand::Import(ImportVerb::File(args)) => Action::Import(args),
+        Subcommand::Import(ImportVerb::Jobs(args)) => {
+            Action::query(jobs::list(context, args.this_cluster))
+        }
         Subcommand::Export(export) => Action::Download(Download::Export(export.clone())),
-        Subcommand::Jobs { this_cluster } => Action::query(jobs::list(context, *this_cluster)),
 
-        Subcommand::Review(verb) => crate::commands::reviews::action(context, verb),
-
-        Subcommand::Proposal(ProposalVerb::List(listing)) | Subcommand::Proposals(listing) => {
-            Action::query(read::list(context, List::Proposals, listing))
-        }
-        Subcommand::Proposal(ProposalVerb::Show { id }) => {
-            Action::query(proposals::show(context, id))
-        }
-        Subcommand::Proposal(ProposalVerb::Approve(args)) | Subcommand::Approve(args) => {
-            Action::Change(Change::Approve(args))
-        }
-        Subcommand::Proposal(ProposalVerb::Decline { id }) | Subcommand::Decline { id } => {
-            Action::command(async {
-                let proposal = proposals::resolve(context, id).await?;
-                Ok(Command::Decline { org: context.org().await?, proposal })
-            })
-        }
-        Subcommand::Proposal(ProposalVerb::Withdraw { id }) | Subcommand::Withdraw { id } => {
-            Action::command(async {
-                let proposal = proposals::resolve(context, id).await?;
-                Ok(Command::Withdraw { org: context.org().await?, proposal })
-            })
-        }
-
-        Subcommand::Schedules(verb) => schedules::action(context, verb),
-
-        Subcommand::Notify(args) => Action::Follow(Follow::Notices(args)),
-        Subcommand::Watch(args) => Action::Follow(Follow::Changes(args)),
+        Subcommand::Review(verb) => reviews::action(context, verb),
+        Subcommand::Proposal(verb) => proposal_action(context, verb),
+        Subcommand::Schedule(verb) => schedules::action(context, verb),
         Subcommand::Audit(verb) => audit::action(context, verb),
-        Subcommand::Diff(args) => Action::query(diff::diff(context, args)),
-        Subcommand::Denies(args) if args.follow => Action::Follow(Follow::Denies(args)),
-        Subcommand::Denies(args) => Action::query(denies::list(context, args)),
-        Subcommand::Usage(args) => Action::query(usage::usage(context, args)),
-        Subcommand::Lint(Lint { what: None, all, built_in }) => {
-            Action::query(lint::org(context, *all, *built_in))
-        }
-        Subcommand::Lint(Lint { what: Some(verb), all, .. }) => {
-            Action::query(async { lint::file(verb, *all) })
-        }
-        Subcommand::Suggest(verb) => suggest::action(context, verb),
 
         Subcommand::Cluster(verb) => cluster_action(context, verb),
         Subcommand::Login(_) | Subcommand::Logout => Action::Login,
@@ -169,6 +113,43 @@ pub(crate) async fn plan_of(
     }
 }
 
+fn policy_action<'a>(context: &'a Context<'_>, verb: &'a PolicyVerb) -> Action<'a> {
+    match verb {
+        PolicyVerb::Apply(args) => Action::Change(Change::Apply(args)),
+        PolicyVerb::Diff(args) => Action::query(diff::diff(context, args)),
+        PolicyVerb::Test(args) => Action::query(test(context, args)),
+        PolicyVerb::Lint(Lint { what: None, all, built_in }) => {
+            Action::query(lint::org(context, *all, *built_in))
+        }
+        PolicyVerb::Lint(Lint { what: Some(verb), all, .. }) => {
+            Action::query(async { lint::file(verb, *all) })
+        }
+        PolicyVerb::Matrix(AnyMatrix::Actions { out }) => match new_file::named(out.as_deref()) {
+            Some(path) => Action::query(matrix::actions::save(context, path)),
+            None => Action::query(matrix::actions::read(context)),
+        },
+        PolicyVerb::Matrix(AnyMatrix::Grants(verb)) => Action::query(matrix::matrix(context, verb)),
+        PolicyVerb::Compare(args) => Action::query(compare::compare(context, args)),
+        PolicyVerb::Exclusion(verb) => exclusions::action(context, verb),
+    }
+}
+
+fn proposal_action<'a>(context: &'a Context<'_>, verb: &'a ProposalVerb) -> Action<'a> {
+    match verb {
+        ProposalVerb::List(listing) => Action::query(read::list(context, List::Proposals, listing)),
+        ProposalVerb::Show { id } => Action::query(proposals::show(context, id)),
+        ProposalVerb::Approve(args) => Action::Change(Change::Approve(args)),
+        ProposalVerb::Decline { id } => Action::command(async {
+            let proposal = proposals::resolve(context, id).await?;
+            Ok(Command::Decline { org: context.org().await?, proposal })
+        }),
+        ProposalVerb::Withdraw { id } => Action::command(async {
+            let proposal = proposals::resolve(context, id).await?;
+            Ok(Command::Withdraw { org: context.org().await?, proposal })
+        }),
+    }
+}
+
 fn cluster_action<'a>(context: &'a Context<'_>, verb: &'a ClusterVerb) -> Action<'a> {
     match verb {
         ClusterVerb::Status { hashes } => Action::query(cluster::status(context, *hashes)),
@@ -191,6 +172,7 @@ fn cluster_action<'a>(context: &'a Context<'_>, verb: &'a ClusterVerb) -> Action
             Action::Membership(Box::pin(members::transfer(context, to.as_ref())), *sure)
         }
         ClusterVerb::Upgrade { sure } => Action::Upgrade(*sure),
+        ClusterVerb::Catalogue(verb) => platform::action(context, verb),
     }
 }
 
@@ -201,14 +183,14 @@ async fn explain(context: &Context<'_>, question: &Question) -> Result<CheckResu
         Err(error) => return CheckResult::of_error(error),
     };
 
-    let mut request = check::request(context, &resolved.question).await?;
+    let mut request = check::request(context, question, &resolved).await?;
     for command in assume(context, &question.given).await?.commands {
         request.given.push(encode_command(&command).map_err(CallError::Api)?);
     }
     check::explain(context, &resolved, request).await
 }
 
-/// Runs `test`, whose `--if` flags contain other subcommands.
+/// Runs `policy test`, whose `--if` flags contain other subcommands.
 async fn test(context: &Context<'_>, args: &TestFiles) -> Result<TestResult, CliError> {
     let files = policy_tests::load(&args.files)?;
     let assumed =
@@ -225,7 +207,10 @@ async fn assume(context: &Context<'_>, lines: &[String]) -> Result<Assumed, CliE
         let cli = Cli::from_words(words.iter().filter(|word| !word.is_empty()))
             .map_err(|error| CliError::from(&error))?;
         match &cli.verb {
-            Some(Verb::Subcommand(Subcommand::Apply(args))) => {
+            Some(Verb::Subcommand(subcommand)) if !cli.mode.is_direct(subcommand) => {
+                return Err(not_a_change());
+            }
+            Some(Verb::Subcommand(Subcommand::Policy(PolicyVerb::Apply(args)))) => {
                 let planned = files::plan(context, &args.file, args.into()).await?;
                 assumed.commands.extend(planned.commands);
                 assumed.files.push(planned.text);

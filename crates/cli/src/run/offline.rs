@@ -17,19 +17,24 @@ use futures::future::BoxFuture;
 use tokio::sync::watch;
 
 use crate::api::{Api, CallError, Health, Message, SubmitOutcome};
-use crate::args::{Cli, Subcommand, Verb};
+use crate::args::{Cli, PolicyVerb, Subcommand, Verb};
 use crate::context::Context;
 use crate::exit::{CliError, Exit};
 use crate::input::document::read_document;
 use crate::input::file_error;
 use crate::output::out::Out;
 
-const SUPPORTED: &str = "--policy works only with check, explain, test, who-can (without --during), \
-                         what-can, compare, matrix and lint: connect to a cluster for anything else";
+const SUPPORTED: &str = "--policy works only with check, explain, who-can (without --during), \
+                         what-can, and policy test, compare, matrix and lint: connect to a cluster \
+                         for anything else";
 
 pub(crate) async fn run(cli: &Cli, file: &Path, out: &mut Out<'_>) -> Result<Exit, CliError> {
     let subcommand = match &cli.verb {
-        Some(Verb::Subcommand(subcommand)) if is_supported(subcommand) => subcommand,
+        Some(Verb::Subcommand(subcommand))
+            if is_supported(subcommand) && cli.mode.is_direct(subcommand) =>
+        {
+            subcommand
+        }
         _other => return Err(CliError::Usage(SUPPORTED.to_owned())),
     };
     let now = wall_clock();
@@ -55,11 +60,13 @@ fn is_supported(subcommand: &Subcommand) -> bool {
         Subcommand::WhoCan(args) => args.during.is_none(),
         Subcommand::Check(_)
         | Subcommand::Explain(_)
-        | Subcommand::Test(_)
         | Subcommand::WhatCan(_)
-        | Subcommand::Compare(_)
-        | Subcommand::Matrix(_)
-        | Subcommand::Lint(_) => true,
+        | Subcommand::Policy(
+            PolicyVerb::Test(_)
+            | PolicyVerb::Compare(_)
+            | PolicyVerb::Matrix(_)
+            | PolicyVerb::Lint(_),
+        ) => true,
         _other => false,
     }
 }

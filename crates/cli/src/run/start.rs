@@ -16,7 +16,7 @@ use bailiwick_rpc::token::Token;
 use clap::error::ErrorKind;
 use tokio::runtime::{Builder, Runtime};
 
-use crate::args::{Cli, ClusterVerb, Common, Lint, Login, Subcommand, Verb};
+use crate::args::{Cli, ClusterVerb, Common, Lint, Login, PolicyVerb, SetupVerb, Subcommand, Verb};
 use crate::connection::last_change::LastChange;
 use crate::connection::login::{self, LoginResult, Place};
 use crate::connection::remote::{Remote, call_error};
@@ -30,7 +30,7 @@ use crate::grammar::help;
 use crate::output::out::Out;
 use crate::output::show;
 use crate::run::open_console::{self, Opening, SignIn};
-use crate::run::{self, offline, scheduling};
+use crate::run::{self, offline};
 use crate::write::delivery;
 
 /// How long what was broken off may tidy up.
@@ -71,17 +71,24 @@ pub fn main(
             let tour = matches!(cli.verb, Some(Verb::Tour));
             open_console::run(&console, &cli.common, tour, &mut out)
         }
-        Some(Verb::Completions { shell }) => completion::script(*shell, "bailiwick")
-            .map_err(CliError::from)
-            .and_then(|script| out.raw(&script))
-            .map(|()| Exit::Done),
-        Some(Verb::Man { dir }) => man::write_pages(help::presented(), dir)
+        Some(Verb::Setup(SetupVerb::Completions { shell })) => {
+            completion::script(*shell, "bailiwick")
+                .map_err(CliError::from)
+                .and_then(|script| out.raw(&script))
+                .map(|()| Exit::Done)
+        }
+        Some(Verb::Setup(SetupVerb::Man { dir })) => man::write_pages(help::presented(), dir)
             .map(|()| Exit::Done)
             .map_err(|error| CliError::Local(error.to_string())),
-        // Looks through a file: no cluster is needed.
-        Some(Verb::Subcommand(Subcommand::Lint(Lint { what: Some(verb), all, .. }))) => {
-            lint::file(verb, *all).and_then(|report| out.report(&report))
+        Some(Verb::Subcommand(subcommand)) if !cli.mode.is_direct(subcommand) => {
+            one(&cli, subcommand, &mut out)
         }
+        // Looks through a file: no cluster is needed.
+        Some(Verb::Subcommand(Subcommand::Policy(PolicyVerb::Lint(Lint {
+            what: Some(verb),
+            all,
+            ..
+        })))) => lint::file(verb, *all).and_then(|report| out.report(&report)),
         Some(Verb::Subcommand(Subcommand::Login(args))) => match &args.code {
             Some(code) => login_of(&cli, args, code, &mut out),
             None => block_on(Builder::new_current_thread(), async {
@@ -94,7 +101,7 @@ pub fn main(
                 out.report(&sso::logout(&cli.common, &environment).await?)
             })
         }
-        Some(verb) => one(&cli, verb, &mut out),
+        Some(Verb::Subcommand(subcommand)) => one(&cli, subcommand, &mut out),
     };
     let exit = ended.unwrap_or_else(|trouble| report_error(&trouble, &mut out));
     match out.flush() {
@@ -188,8 +195,8 @@ pub(crate) fn report_error(error: &CliError, out: &mut Out<'_>) -> Exit {
     error.exit()
 }
 
-fn one(cli: &Cli, verb: &Verb, out: &mut Out<'_>) -> Result<Exit, CliError> {
-    if cli.common.wait_for_followers.is_some() && !matches!(verb, Verb::Subcommand(_)) {
+fn one(cli: &Cli, subcommand: &Subcommand, out: &mut Out<'_>) -> Result<Exit, CliError> {
+    if cli.common.wait_for_followers.is_some() && !cli.mode.is_direct(subcommand) {
         return Err(CliError::Usage(
             "--wait-for-followers needs a change that applies at once: omit it, or pass it to \
              `proposal approve`"
@@ -204,7 +211,7 @@ fn one(cli: &Cli, verb: &Verb, out: &mut Out<'_>) -> Result<Exit, CliError> {
     block_on(Builder::new_current_thread(), async {
         let (org, read_only) = (settings.org.clone(), settings.read_only);
         let (mut remote, _refresher) = connect_and_refresh(settings, out).await?;
-        if reads_own_writes(&cli.common, verb) && remote.read_own_writes().await.is_err() {
+        if reads_own_writes(&cli.common, subcommand) && remote.read_own_writes().await.is_err() {
             out.note(
                 "warning: no node has confirmed that it has your last change, so the result may \
                  not include it",
@@ -220,13 +227,7 @@ fn one(cli: &Cli, verb: &Verb, out: &mut Out<'_>) -> Result<Exit, CliError> {
             scheduling: None,
         };
 
-        let exit = match verb {
-            Verb::Subcommand(subcommand) => run::subcommand(&context, subcommand, out).await,
-            Verb::Preview { subcommand } => run::preview(&context, subcommand, out).await,
-            Verb::Propose(args) => run::propose(&context, args, out).await,
-            Verb::Schedule(args) => scheduling::run(&context, args, out).await,
-            Verb::Completions { .. } | Verb::Man { .. } | Verb::Tour => Ok(Exit::Done),
-        }?;
+        let exit = run::in_mode(&context, &cli.mode, subcommand, out).await?;
 
         match cli.common.wait_for_followers {
             Some(limit) if exit == Exit::Done => {
@@ -239,8 +240,9 @@ fn one(cli: &Cli, verb: &Verb, out: &mut Out<'_>) -> Result<Exit, CliError> {
 
 /// Whether a command waits for the user's last change. The commands that diagnose and repair a
 /// cluster must not wait for it.
-fn reads_own_writes(common: &Common, verb: &Verb) -> bool {
-    common.at.is_none() && !matches!(verb, Verb::Subcommand(Subcommand::Cluster(_)))
+fn reads_own_writes(common: &Common, subcommand: &Subcommand) -> bool {
+    let is_about_nodes = matches!(subcommand, Subcommand::Cluster(verb) if !matches!(verb, ClusterVerb::Catalogue(_)));
+    common.at.is_none() && !is_about_nodes
 }
 
 /// A warning if the caller's certificate expires soon, with what to do. Errors in the file are

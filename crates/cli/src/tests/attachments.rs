@@ -12,7 +12,7 @@ const ROWS: &str = "--row 'view[resource.void=true]=todo.todo_manage' --row view
 
 fn acme() -> Fake {
     let fake = Fake::acme_at(ClusterVersion::V3);
-    done(&fake, "entity create todo");
+    done(&fake, "access-control entity create todo");
     fake
 }
 
@@ -32,7 +32,7 @@ fn a_user_and_their_attachments_are_one_change_that_can_be_undone() {
     assert_has(&done(&fake, "user list").stdout.to_lowercase(), "007");
 
     let edit = "user edit ci --name CI --external-id '' --service-account=off";
-    let preview = done(&fake, &format!("preview {edit}")).stdout;
+    let preview = done(&fake, &format!("--dry-run {edit}")).stdout;
     assert_has(&preview, "~ user:ci\n    external_id: 007 → none\n");
     assert_has(&preview, "~ user:ci\n    service_account: yes → no\n");
     done(&fake, edit);
@@ -58,25 +58,35 @@ fn a_rejected_attachment_leaves_no_object_behind() {
 #[test]
 fn an_action_table_is_set_shown_reordered_and_cleared() {
     let fake = acme();
-    let table = || done(&fake, "--json entity actions show todo").json().get("actions").cloned();
-    done(&fake, &format!("entity actions set todo --creator-property ownerID {ROWS}"));
+    let table = || {
+        done(&fake, "--json access-control entity actions show todo").json().get("actions").cloned()
+    };
+    done(
+        &fake,
+        &format!("access-control entity actions set todo --creator-property ownerID {ROWS}"),
+    );
     let when = json!({"of": "resource", "property": "void", "equals": true});
     let expected = json!({"creator_property": "ownerID", "rows": [
         {"action": "view", "when": when, "scopes": ["todo.todo_manage"]},
         {"action": "view", "when": null, "scopes": ["todo.todo_read"]},
     ]});
     assert_eq!(table(), Some(expected.clone()));
-    assert_has(&done(&fake, "entity show todo").stdout, "actions:\n  view[resource.void=true]=");
+    assert_has(
+        &done(&fake, "access-control entity show todo").stdout,
+        "actions:\n  view[resource.void=true]=",
+    );
 
-    let extended = format!("preview entity actions set todo --row list=todo.todo_read {ROWS}");
+    let extended = format!(
+        "--dry-run access-control entity actions set todo --row list=todo.todo_read {ROWS}"
+    );
     let lines = "    creator_property: ownerID → none\n    actions: + list=todo.todo_read\nimpact";
     assert_has(&done(&fake, &extended).stdout, lines);
 
-    done(&fake, "entity actions clear todo");
+    done(&fake, "access-control entity actions clear todo");
     assert_eq!(table(), Some(json!(null)));
     let file = fake.jobs.path().join("table.json");
     std::fs::write(&file, expected.to_string()).expect("a file");
-    done(&fake, &format!("entity actions set todo --file {}", file.display()));
+    done(&fake, &format!("access-control entity actions set todo --file {}", file.display()));
     assert_eq!(table(), Some(expected));
 }
 

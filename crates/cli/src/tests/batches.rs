@@ -10,7 +10,8 @@ fn a_script_applies_no_batch_if_a_later_one_is_invalid() {
     done(&fake, &format!("import stores {stores}"));
     let before = fake.revision();
     // The unknown store sorts last, into the second batch.
-    let seen = bailiwick(&fake, "allocate --group Instore --zone east zz-missing --yes --json");
+    let seen =
+        bailiwick(&fake, "store allocate --group Instore --zone east zz-missing --yes --json");
     assert_eq!(seen.exit, Exit::Failed);
     assert_eq!(
         ["outcome", "code", "applied", "batches"].map(|name| seen.field(name)),
@@ -24,8 +25,8 @@ fn apply_with_a_digest_has_the_leader_check_every_batch() {
     let fake = Fake::acme();
     let stores: String = (0..1_001).map(|n| format!("  bulk-{n}: {{name: Bulk {n}}}\n")).collect();
     let policy = file(&fake, "bulk.yaml", &format!("stores:\n{stores}"));
-    let digest = done(&fake, &format!("preview apply {policy} --json")).field("digest");
-    let line = |digest: &str| format!("apply {policy} --json --expect '{digest}'");
+    let digest = done(&fake, &format!("--dry-run policy apply {policy} --json")).field("digest");
+    let line = |digest: &str| format!("policy apply {policy} --json --expect '{digest}'");
     assert_eq!(shelled(&fake, &line("0123")).field("code"), "conflict");
     assert_eq!(fake.arrived.borrow().len(), 0);
 
@@ -45,12 +46,12 @@ fn a_file_too_large_for_a_node_to_preview_is_previewed_and_applied_with_its_dige
     let small = file(&fake, "small.yaml", suspension);
     let large = file(&fake, "large.yaml", &format!("resources:\n{resources}{suspension}"));
 
-    let of_node = done(&fake, &format!("preview apply {small} --json"));
-    let preview = done(&fake, &format!("preview apply {large} --json"));
+    let of_node = done(&fake, &format!("--dry-run policy apply {small} --json"));
+    let preview = done(&fake, &format!("--dry-run policy apply {large} --json"));
     assert_eq!(preview.field("changes_total"), "2001");
     assert_eq!(preview.field("impact"), of_node.field("impact"));
 
-    let line = |digest: &str| format!("apply {large} --json --expect '{digest}'");
+    let line = |digest: &str| format!("policy apply {large} --json --expect '{digest}'");
     assert_eq!(shelled(&fake, &line(&of_node.field("digest"))).field("code"), "conflict");
     assert_eq!(fake.arrived.borrow().len(), 0);
 

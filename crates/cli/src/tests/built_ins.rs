@@ -29,7 +29,7 @@ fn a_new_organisation_looks_empty_except_in_json() {
     let fake = new_org();
     let lists = NOUNS.map(|noun| format!("{noun} list"));
     let matrices = ["access-groups", "permission-sets", "users", "access-controls", "roles"]
-        .map(|kind| format!("matrix {kind}"));
+        .map(|kind| format!("policy matrix {kind}"));
 
     for line in lists.into_iter().chain(matrices).chain(["lint".to_owned()]) {
         let with = |flags: &str| output(&fake, &format!("{line} {flags}"));
@@ -44,9 +44,9 @@ fn a_new_organisation_looks_empty_except_in_json() {
 fn searches_and_csv_find_unused_objects() {
     let fake = new_org();
     assert!(output(&fake, "access-group list pos").contains("POS"));
-    assert!(output(&fake, "matrix access-groups --columns POS").contains("Coupon"));
-    assert!(output(&fake, "matrix users --rows membercare").contains("MemberCare Create"));
-    assert!(output(&fake, "matrix access-groups --csv").contains("Instore"));
+    assert!(output(&fake, "policy matrix access-groups --columns POS").contains("Coupon"));
+    assert!(output(&fake, "policy matrix users --rows membercare").contains("MemberCare Create"));
+    assert!(output(&fake, "policy matrix access-groups --csv").contains("Instore"));
 }
 
 #[test]
@@ -57,11 +57,11 @@ fn an_object_appears_once_it_is_used_and_in_a_comparison_with_that_time() {
     let assigned = fake.state.borrow().revision;
 
     assert_eq!(output(&fake, "permission-set list").lines().count(), 2);
-    assert!(output(&fake, "module list").contains("Member Care/"));
+    assert!(output(&fake, "org module list").contains("Member Care/"));
 
     output(&fake, "--yes user sets remove kim membercare-create");
-    assert_eq!(output(&fake, "matrix users"), "");
-    let comparison = output(&fake, &format!("matrix users --compare-with {assigned}"));
+    assert_eq!(output(&fake, "policy matrix users"), "");
+    let comparison = output(&fake, &format!("policy matrix users --compare-with {assigned}"));
     assert!(comparison.contains("MemberCare Create"), "{comparison}");
 }
 

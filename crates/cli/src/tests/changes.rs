@@ -37,13 +37,13 @@ fn an_edit_that_copies_values_depends_on_the_revision_that_it_read() {
 fn a_write_prints_revision_and_receipt() {
     let fake = Fake::acme();
     let next = fake.state.borrow().revision.0 + 1;
-    let seen = bailiwick(&fake, "allocate --group Instore north-7 east-1");
+    let seen = bailiwick(&fake, "store allocate --group Instore north-7 east-1");
     let summary = "done: allocate Instore to east-1 and north-7";
     assert_eq!(
         (seen.exit, seen.stdout),
         (Exit::Done, format!("revision {next} · receipt test.1.{next}\n{summary}\n"))
     );
-    let again = bailiwick(&fake, "allocate --group Instore north-7 --json");
+    let again = bailiwick(&fake, "store allocate --group Instore north-7 --json");
     assert_eq!(
         (again.field("outcome"), again.field("changed"), again.field("receipt")),
         ("committed".to_owned(), "false".to_owned(), format!("test.1.{next}"))
@@ -72,9 +72,9 @@ fn a_change_is_made_from_the_newest_state() {
     );
 
     done(&fake, "access-group create Kiosk --grant Customer=R");
-    done(&fake, "allocate --group Kiosk north-7");
-    done(&fake, "allocate --group Admin --from-group Kiosk");
-    done(&fake, "default set Kiosk");
+    done(&fake, "store allocate --group Kiosk north-7");
+    done(&fake, "store allocate --group Admin --from-group Kiosk");
+    done(&fake, "access-group default set Kiosk");
     done(
         &fake,
         &format!(
@@ -83,8 +83,8 @@ fn a_change_is_made_from_the_newest_state() {
         ),
     );
 
-    done(&fake, "catalogue allow-host login.example.com");
-    done(&fake, "catalogue allow-host id.example.com");
+    done(&fake, "cluster catalogue allow-host login.example.com");
+    done(&fake, "cluster catalogue allow-host id.example.com");
     let hosts = fake.state.borrow().platform.issuer_hosts.clone();
     assert!(
         ["login.example.com", "id.example.com"]
@@ -94,18 +94,21 @@ fn a_change_is_made_from_the_newest_state() {
     );
 
     done(&fake, "org create west --name West --owner wes");
-    done(&fake, &format!("--org west apply {}", file("west.yaml", "entities:\n  gift: Gift\n")));
+    done(
+        &fake,
+        &format!("--org west policy apply {}", file("west.yaml", "entities:\n  gift: Gift\n")),
+    );
 }
 
 #[test]
 fn a_lawful_no_has_its_code_its_examples_and_its_remedy() {
     let fake = Fake::acme();
-    let seen = bailiwick(&fake, "allocate --group POS nowhere --json");
+    let seen = bailiwick(&fake, "store allocate --group POS nowhere --json");
     assert_eq!(
         (seen.exit, seen.field("outcome"), seen.field("code")),
         (Exit::Failed, "rejected".to_owned(), "store_unknown".to_owned())
     );
-    let text = bailiwick(&fake, "allocate --group Nobody north-7");
+    let text = bailiwick(&fake, "store allocate --group Nobody north-7");
     assert!(
         text.stderr.starts_with("rejected: group_unknown: ") && text.stdout.is_empty(),
         "{}",
@@ -116,7 +119,7 @@ fn a_lawful_no_has_its_code_its_examples_and_its_remedy() {
 #[test]
 fn ag_24_a_till_is_refused_by_the_cluster() {
     let fake = Fake::acme();
-    let seen = bailiwick(&fake, "allocate --group POS north-7/t1 --json");
+    let seen = bailiwick(&fake, "store allocate --group POS north-7/t1 --json");
     assert_eq!(
         (seen.exit, seen.field("code")),
         (Exit::Failed, "till_override_forbidden".to_owned())
@@ -130,7 +133,7 @@ fn what_is_not_known_is_said_with_the_id_to_ask_by() {
         .borrow_mut()
         .push_back(Some(SubmitOutcome::Unknown("the node went away".to_owned())));
     let id = "01HF7YAT00ABCDEFGHJKMNPQRS";
-    let seen = bailiwick(&fake, &format!("default clear --request-id {id}"));
+    let seen = bailiwick(&fake, &format!("access-group default clear --request-id {id}"));
     assert_eq!(seen.exit, Exit::Unknown);
     let given: RequestId = id.parse().expect("a ULID");
     let is_told = |sent: &RequestId| {
@@ -147,7 +150,7 @@ fn what_is_not_known_is_said_with_the_id_to_ask_by() {
 #[test]
 fn the_id_that_is_told_is_the_one_in_the_audit_and_finds_the_outcome() {
     let fake = Fake::acme();
-    for line in ["allocate --group Instore north-7", "allocate --group Instore --zone east"] {
+    for line in ["store allocate --group Instore north-7", "allocate --group Instore --zone east"] {
         let told = |id: &str| done(&fake, &format!("{line} --json --request-id {id}")).json();
         let first = told("01HF7YAT00ABCDEFGHJKMNPQRS");
         let id = first["request_id"].as_str().expect("an id");
@@ -198,17 +201,17 @@ fn a_retry_changes_nothing_that_others_have_changed_since() {
     let fake = Fake::acme();
     let file = fake.jobs.path().join("acme.yaml");
     std::fs::write(&file, "stores:\n  east-1: {suspended: true}\n").expect("written");
-    let apply = format!("apply {}", file.display());
+    let apply = format!("policy apply {}", file.display());
     let with_id =
         |line: &str| done(&fake, &format!("{line} --request-id 01HF7YAT00ABCDEFGHJKMNPQRS")).stdout;
     for (line, after) in [
-        ("allocate --group Instore --from-group POS", "allocate --group POS north-8"),
-        ("allocate --group Admin --zone north", "allocate --group POS north-7"),
+        ("store allocate --group Instore --from-group POS", "allocate --group POS north-8"),
+        ("store allocate --group Admin --zone north", "allocate --group POS north-7"),
         (
-            "catalogue allow-host login.example.com",
-            "catalogue allow-host login.example.com --remove",
+            "cluster catalogue allow-host login.example.com",
+            "cluster catalogue allow-host login.example.com --remove",
         ),
-        (apply.as_str(), "resume store east-1"),
+        (apply.as_str(), "store resume east-1"),
     ] {
         let first = with_id(line);
         assert_eq!(with_id(line), first, "{line}: nothing is left to change");
@@ -234,7 +237,7 @@ fn a_retry_that_reads_a_pipe_makes_no_other_version_of_the_catalogue() {
             .expect("written");
         drop(writer);
         let line = format!(
-            "catalogue import-sets /dev/fd/{} --request-id 01HF7YAT00ABCDEFGHJKMNPQRS",
+            "cluster catalogue import-sets /dev/fd/{} --request-id 01HF7YAT00ABCDEFGHJKMNPQRS",
             reader.as_raw_fd()
         );
         (done(&fake, &line).stdout, fake.revision())
@@ -248,7 +251,7 @@ fn nothing_was_changed_is_another_thing_than_not_known() {
     fake.writes.borrow_mut().push_back(Some(SubmitOutcome::Failed(CallError::NoNode(
         "no node answered in time".to_owned(),
     ))));
-    let seen = bailiwick(&fake, "default clear");
+    let seen = bailiwick(&fake, "access-group default clear");
     assert_eq!(
         (seen.exit, seen.stderr.as_str()),
         (Exit::Failed, "nothing was changed: no node answered in time\n")
@@ -258,15 +261,16 @@ fn nothing_was_changed_is_another_thing_than_not_known() {
 #[test]
 fn stores_are_chosen_by_zone_concept_and_present_group_together() {
     let fake = Fake::acme();
-    assert_eq!(bailiwick(&fake, "allocate --group Instore --zone north").exit, Exit::Done);
+    assert_eq!(bailiwick(&fake, "store allocate --group Instore --zone north").exit, Exit::Done);
     assert_eq!(
-        bailiwick(&fake, "allocate --group Admin --zone north --from-group Instore east-1").exit,
+        bailiwick(&fake, "store allocate --group Admin --zone north --from-group Instore east-1")
+            .exit,
         Exit::Done
     );
     assert_eq!(bailiwick(&fake, "export stores --group Admin").stdout.lines().count(), 4);
-    let none = bailiwick(&fake, "allocate --clear --zone west");
+    let none = bailiwick(&fake, "store allocate --clear --zone west");
     assert!(none.exit == Exit::Failed && none.stderr.contains("zone `west`"), "{}", none.stderr);
-    assert_eq!(bailiwick(&fake, "allocate --clear --from-group admin").exit, Exit::Done);
+    assert_eq!(bailiwick(&fake, "store allocate --clear --from-group admin").exit, Exit::Done);
     assert_eq!(bailiwick(&fake, "export stores --group POS").stdout.lines().count(), 4);
 }
 
@@ -281,7 +285,7 @@ fn a_large_allocation_goes_in_batches_with_ids_that_a_retry_finds() {
     fake.arrived.borrow_mut().clear();
     fake.writes.borrow_mut().extend([None, Some(SubmitOutcome::Unknown("gone".to_owned()))]);
     let id = "01HF7YAT00ABCDEFGHJKMNPQRS";
-    let line = format!("allocate --group Instore --zone east --request-id {id}");
+    let line = format!("store allocate --group Instore --zone east --request-id {id}");
     let cut = bailiwick(&fake, &line);
     assert!(
         cut.exit == Exit::Unknown
@@ -304,7 +308,7 @@ fn a_large_allocation_goes_in_batches_with_ids_that_a_retry_finds() {
 fn a_preview_shows_changes_impact_and_revision_and_changes_nothing() {
     let fake = Fake::acme();
     let before = fake.state.borrow().revision;
-    let seen = bailiwick(&fake, "preview default clear");
+    let seen = bailiwick(&fake, "--dry-run access-group default clear");
     assert_eq!(seen.exit, Exit::Done);
     assert!(
         seen.stdout.starts_with(&format!(
@@ -319,12 +323,12 @@ fn a_preview_shows_changes_impact_and_revision_and_changes_nothing() {
         "{}",
         seen.stdout
     );
-    let json = bailiwick(&fake, "preview allocate --group Instore north-7 --json");
+    let json = bailiwick(&fake, "--dry-run store allocate --group Instore north-7 --json");
     assert_eq!(
         (json.field("outcome"), json.field("changes_total")),
         ("preview".to_owned(), "1".to_owned())
     );
-    let refused = bailiwick(&fake, "preview zone remove north");
+    let refused = bailiwick(&fake, "--dry-run zone remove north");
     assert!(
         refused.exit == Exit::Failed && refused.stderr.contains("zone_in_use"),
         "{}",
@@ -337,8 +341,8 @@ fn a_preview_shows_changes_impact_and_revision_and_changes_nothing() {
 fn read_only_sends_nothing() {
     let fake = Fake::acme();
     for line in [
-        "default clear",
-        "suspend store north-7",
+        "access-group default clear",
+        "store suspend north-7",
         "credential create operator x",
         "import stores examples/none.csv",
     ] {
@@ -350,7 +354,10 @@ fn read_only_sends_nothing() {
         );
     }
     assert_eq!(fake.ids().len(), 0);
-    assert_eq!(bailiwick(&fake, "--read-only preview default clear").exit, Exit::Done);
+    assert_eq!(
+        bailiwick(&fake, "--read-only --dry-run access-group default clear").exit,
+        Exit::Done
+    );
 }
 
 #[test]
@@ -376,14 +383,14 @@ fn every_noun_can_be_made_shown_and_changed() {
         ("till edit north-8/t1 --name Back", Exit::Done),
         ("till list --store north-8", Exit::Done),
         ("till show north-8/t1", Exit::Done),
-        ("suspend till north-8/t1", Exit::Done),
-        ("resume till north-8/t1", Exit::Done),
-        ("suspend store north-8", Exit::Done),
-        ("resume store north-8", Exit::Done),
-        ("suspend org acme", Exit::Done),
-        ("resume org acme", Exit::Done),
-        ("resource create Gift_cards", Exit::Done),
-        ("resource remove Gift_cards", Exit::Done),
+        ("till suspend north-8/t1", Exit::Done),
+        ("till resume north-8/t1", Exit::Done),
+        ("store suspend north-8", Exit::Done),
+        ("store resume north-8", Exit::Done),
+        ("org suspend acme", Exit::Done),
+        ("org resume acme", Exit::Done),
+        ("endpoint resource create Gift_cards", Exit::Done),
+        ("endpoint resource remove Gift_cards", Exit::Done),
         ("endpoint edit POST /v2/customers --level Read --name Search", Exit::Done),
         ("endpoint show post v2/customers/", Exit::Done),
         ("endpoint list --resource Customer --class data", Exit::Done),
@@ -396,8 +403,8 @@ fn every_noun_can_be_made_shown_and_changed() {
         ("access-group edit POS --name Tills", Exit::Failed),
         ("access-group edit Kiosk", Exit::Usage),
         ("access-group list --active", Exit::Done),
-        ("default show", Exit::Done),
-        ("default set Kiosks", Exit::Done),
+        ("access-group default show", Exit::Done),
+        ("access-group default set Kiosks", Exit::Done),
         ("whoami", Exit::Done),
     ] {
         let seen = bailiwick(&fake, &format!("--org acme {line}"));
@@ -454,7 +461,7 @@ fn what_belongs_to_another_org_than_the_named_one_is_neither_revoked_nor_undone(
     for line in [
         "credential revoke rival-gateway".to_owned(),
         format!("undo {entry}"),
-        format!("preview undo {entry}"),
+        format!("--dry-run undo {entry}"),
     ] {
         let refused = bailiwick(&fake, &format!("--org acme {line}"));
         assert!(
@@ -559,18 +566,18 @@ fn the_preview_of_a_rollback_warns_of_the_users_that_it_removes() {
     let past = super::file(&fake, "past.yaml", &super::done(&fake, "export org").stdout);
     super::done(&fake, "user create hire --name Hire --place org");
     let warns = |line: &str| super::done(&fake, line).stdout.contains("cannot be restored");
-    assert!(warns(&format!("preview apply {past} --prune")));
-    assert!(!warns("preview suspend user hire"));
+    assert!(warns(&format!("--dry-run policy apply {past} --prune")));
+    assert!(!warns("--dry-run user suspend hire"));
 }
 
 #[test]
 fn explain_suggests_the_admin_group_after_narrower_fixes() {
     let fake = Fake::acme();
     super::done(&fake, "access-group create Tills --grant Customer=RW");
-    super::done(&fake, "default set Tills");
-    super::done(&fake, "resource create Loans");
+    super::done(&fake, "access-group default set Tills");
+    super::done(&fake, "endpoint resource create Loans");
     super::done(&fake, "endpoint create GET /loans --resource Loans");
-    let seen = bailiwick(&fake, "explain --subject store:north-7 --action GET --resource /loans");
+    let seen = bailiwick(&fake, "explain store:north-7 GET /loans");
     let position = |text: &str| seen.stdout.find(text).expect(&seen.stdout);
     assert!(position("(affects") < position("allocate group `Admin`"), "{}", seen.stdout);
 }
@@ -579,13 +586,13 @@ fn explain_suggests_the_admin_group_after_narrower_fixes() {
 fn tests_see_a_change_that_the_answering_node_still_lacks() {
     let fake = Fake::acme();
     let before = fake.state.borrow().clone();
-    super::done(&fake, "suspend store north-7");
+    super::done(&fake, "store suspend north-7");
     *fake.behind.borrow_mut() = Some(before);
     let case = "subject: 'store:north-7', action: POST, resource: /v2/customers, expect: deny";
     let text = format!("tests: [{{ {case}, reason: store_inactive }}]");
     let tests = super::file(&fake, "tests.yaml", &text);
-    super::done(&fake, &format!("test {tests}"));
-    assert_ne!(bailiwick(&fake, &format!("test {tests} --at local")).exit, Exit::Done);
+    super::done(&fake, &format!("policy test {tests}"));
+    assert_ne!(bailiwick(&fake, &format!("policy test {tests} --at local")).exit, Exit::Done);
 }
 
 #[test]

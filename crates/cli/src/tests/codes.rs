@@ -19,16 +19,16 @@ const MISTAKES: [&str; 17] = [
     "user-group create Approvers",
     "user-group create Deputies",
     "user-group may-assign add Approvers Cashiers",
-    "rule set till --group Cashiers --allow refund/issue --if 'resource.amount <= 50' --if 'store is open'",
-    "rule set low --group Cashiers --allow refund/issue --if 'resource.amount in 0..5' --if 'store is open'",
-    "rule set approve --group Approvers --allow refund/approve --if 'resource.seller != principal'",
-    "rule set cover --group Deputies --allow refund/approve",
+    "rule create till --group Cashiers --allow refund/issue --if 'resource.amount <= 50' --if 'store is open'",
+    "rule create low --group Cashiers --allow refund/issue --if 'resource.amount in 0..5' --if 'store is open'",
+    "rule create approve --group Approvers --allow refund/approve --if 'resource.seller != principal'",
+    "rule create cover --group Deputies --allow refund/approve",
     "user create kit --place store:north-7",
     "user create sam --place store:north-7",
     "user-group members add Cashiers kit sam",
     "user-group members add Deputies kit",
     "user-group members add Approvers sam",
-    "exclusion set duties --user-group Cashiers --user-group Approvers",
+    "policy exclusion set duties --user-group Cashiers --user-group Approvers",
     "permission-set create care --grant 'Member Care/Customer PII=V'",
     "user sets add kit care --place store:north-8",
     "follower create pc --place store:north-8",
@@ -48,13 +48,13 @@ fn commands_fail_with_the_released_codes() {
     for (line, code) in [
         ("rule remove other", "rule_unknown"),
         ("rule edit till --except-place org", "rule_invalid"),
-        ("hours remove store:north-7", "hours_unknown"),
+        ("store hours remove store:north-7", "hours_unknown"),
         ("user-group may-assign add Cashiers Deputies", "may_assign_invalid"),
         ("user-group members add Approvers kit", "exclusion_violated"),
-        ("exclusion set alone --user-group Cashiers", "exclusion_invalid"),
+        ("policy exclusion set alone --user-group Cashiers", "exclusion_invalid"),
         ("follower edit pc --enforcement-point pc", "follower_invalid"),
         (
-            "check --subject user:kit --table refund --do issue --place store:north-7 --property resource.amount=60",
+            "check user:kit refund/issue --place store:north-7 resource.amount=60",
             "condition_failed",
         ),
     ] {
@@ -70,7 +70,7 @@ fn commands_fail_with_the_released_codes() {
 
 #[test]
 fn lint_reports_the_released_codes() {
-    let counts = run(&with_mistakes(), "lint --json").json()["counts"].clone();
+    let counts = run(&with_mistakes(), "policy lint --json").json()["counts"].clone();
     for code in [
         "exclusion_bypassed",
         "exclusion_violated",
@@ -94,12 +94,12 @@ fn lint_reports_a_dot_segment_and_a_dropped_role_with_the_released_codes() {
     done(&fake, "user create kit --place store:north-7");
     done(&fake, "user roles add kit media");
 
-    let mut catalogue = done(&fake, "catalogue show").json();
+    let mut catalogue = done(&fake, "cluster catalogue show").json();
     catalogue["roles"].as_array_mut().expect("roles").retain(|role| role["id"] != "media");
     let path = file(&fake, "catalogue.json", &catalogue.to_string());
-    done(&fake, &format!("catalogue apply {path}"));
+    done(&fake, &format!("cluster catalogue apply {path}"));
 
-    let counts = run(&fake, "lint --json").json()["counts"].take();
+    let counts = run(&fake, "policy lint --json").json()["counts"].take();
     for code in ["path_dot_segment", "role_tombstone"] {
         assert_eq!(counts[code], 1, "{code}: {counts}");
     }

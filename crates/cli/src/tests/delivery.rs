@@ -11,7 +11,7 @@ use super::{Exit, assert_has};
 use crate::testing::Fake;
 
 const SHOPS: [&str; 3] = ["north-7", "north-8", "far-1"];
-const WAITING: &str = "suspend user kit --wait-for-followers 1s";
+const WAITING: &str = "user suspend kit --wait-for-followers 1s";
 
 /// Kit works at the first shop, whose admin is Max.
 fn chain() -> Fake {
@@ -22,7 +22,7 @@ fn chain() -> Fake {
         "user create max --type admin --place store:north-7",
         "credential create user max --user max",
         "user-group create Cashiers",
-        "rule set till --group Cashiers --allow refund/issue",
+        "rule create till --group Cashiers --allow refund/issue",
     ] {
         done(&fake, line);
     }
@@ -69,7 +69,7 @@ fn assert_delivery(viewer: &Fake, offline: usize, is_concerned: bool, sees_host:
         connect(viewer, shop, number != offline, Processes::default());
     }
 
-    let preview = done(viewer, "preview suspend user kit").stderr;
+    let preview = done(viewer, "--dry-run user suspend kit").stderr;
     assert_eq!(preview.contains("cannot reach 1 follower"), is_concerned, "{preview}");
 
     let waited = run(viewer, WAITING);

@@ -98,7 +98,7 @@ fn a_linked_user_shows_who_manages_and_who_blocked_them() {
     assert_eq!(sentence(&fake), "linked Bob to directory Okta");
     deactivate(&fake, "bob");
     assert_eq!(sentence(&fake), "deactivated Bob");
-    done(&fake, "suspend user bob");
+    done(&fake, "user suspend bob");
     assert_eq!(sentence(&fake), "suspended Bob");
     let link = json!({
         "directory": "okta", "user_name": "b.smith", "external_id": "00u1",
@@ -175,8 +175,8 @@ fn policy_files_leave_directories_and_links_alone() {
     done(&fake, &format!("export org {path}"));
     assert!(!std::fs::read_to_string(&path).expect("the export").contains("okta"));
     let (before, apply) =
-        (fake.revision(), |text| format!("apply --prune {}", file(&fake, "p", text)));
-    done(&fake, &format!("apply --prune {path}"));
+        (fake.revision(), |text| format!("policy apply --prune {}", file(&fake, "p", text)));
+    done(&fake, &format!("policy apply --prune {path}"));
     done(&fake, &apply("applications: {}\n"));
     assert_eq!(fake.revision(), before);
     assert_fails(&fake, &apply("applications: {okta: {name: X}}\n"), "this is a directory");
@@ -189,7 +189,7 @@ fn policy_files_leave_directories_and_links_alone() {
 fn lint_finds_linked_owners_unlinked_members_and_the_keys_of_leavers() {
     let fake = acme();
     let findings = |fake: &Fake| {
-        let report = done(fake, "--json lint").json();
+        let report = done(fake, "--json policy lint").json();
         let all = report["findings"].as_array().expect("findings").iter();
         let all = all.map(|it| format!("{} {}", it["code"], it["place"]).replace('"', ""));
         let words = ["application", "credential", "linked"];

@@ -50,11 +50,11 @@ fn what_is_exported_says_what_is_there_and_changes_nothing_when_applied() {
         ),
         "{text}"
     );
-    let again = bailiwick(&fake, &format!("--org acme apply {file} --prune"));
+    let again = bailiwick(&fake, &format!("--org acme policy apply {file} --prune"));
     assert_eq!(again.exit, Exit::Done, "{}", again.stderr);
     assert!(again.stdout.contains("nothing to change"), "{}", again.stdout);
     assert_eq!(
-        bailiwick(&fake, &format!("--org acme preview apply {file} --prune")).exit,
+        bailiwick(&fake, &format!("--org acme --dry-run policy apply {file} --prune")).exit,
         Exit::Done
     );
     let seen = bailiwick(&fake, &format!("--org acme export org {file} --json"));
@@ -76,17 +76,17 @@ fn a_file_is_previewed_and_applied_and_what_it_lacks_stays_unless_pruned() {
     let text =
         std::fs::read_to_string(&file).expect("written").replace("name: Ann", "name: Ann Lee");
     std::fs::write(&file, text).expect("written");
-    let seen = bailiwick(&fake, &format!("--org acme preview apply {file}"));
+    let seen = bailiwick(&fake, &format!("--org acme --dry-run policy apply {file}"));
     assert_eq!(seen.exit, Exit::Done, "{}", seen.stderr);
     assert!(seen.stdout.contains("1 change"), "{}", seen.stdout);
     assert_eq!(document(&fake), before, "a preview changes nothing");
-    assert_eq!(bailiwick(&fake, &format!("--org acme apply {file}")).exit, Exit::Done);
+    assert_eq!(bailiwick(&fake, &format!("--org acme policy apply {file}")).exit, Exit::Done);
     let name = |fake: &Fake| document(fake).users.get("ann").map(|user| user.name.to_string());
     assert_eq!(name(&fake).as_deref(), Some("Ann Lee"));
 
     // A file of one thing.
     std::fs::write(&file, "entities:\n  gift: Gift\n").expect("written");
-    assert_eq!(bailiwick(&fake, &format!("--org acme apply {file}")).exit, Exit::Done);
+    assert_eq!(bailiwick(&fake, &format!("--org acme policy apply {file}")).exit, Exit::Done);
     assert!(document(&fake).entities.contains_key("gift") && name(&fake).is_some());
 }
 
@@ -101,7 +101,7 @@ fn an_export_that_was_cut_off_takes_nothing_away() {
     for left in 1..lines.len() {
         std::fs::write(&file, lines[..left].join("\n")).expect("written");
         for prune in ["", " --prune"] {
-            let seen = bailiwick(&fake, &format!("--org acme apply {file}{prune}"));
+            let seen = bailiwick(&fake, &format!("--org acme policy apply {file}{prune}"));
             assert!(
                 seen.exit == Exit::Failed && seen.stderr.contains("the exported file is truncated"),
                 "{left} lines{prune}: {}",
@@ -119,7 +119,7 @@ fn an_export_that_was_cut_off_takes_nothing_away() {
         .collect();
     std::fs::write(&file, others + "applications:\n  desk: {name: Desk, type: application}\n")
         .expect("written");
-    let seen = bailiwick(&fake, &format!("--org acme apply {file} --prune"));
+    let seen = bailiwick(&fake, &format!("--org acme policy apply {file} --prune"));
     assert_eq!(seen.exit, Exit::Done, "{}", seen.stderr);
     assert!(document(&fake).applications.keys().map(|id| id.as_str()).eq(["desk"]));
 }
@@ -143,7 +143,7 @@ fn a_truncated_export_is_refused_whatever_precedes_its_header() {
     ];
     for prefix in prefixes {
         std::fs::write(&file, format!("{prefix}{truncated}\nusers: {{}}\n")).expect("written");
-        let seen = bailiwick(&fake, &format!("--org acme apply {file} --prune"));
+        let seen = bailiwick(&fake, &format!("--org acme policy apply {file} --prune"));
         assert!(
             seen.exit == Exit::Failed && seen.stderr.contains("# End of the policy"),
             "{prefix:?}: {}",
@@ -151,7 +151,7 @@ fn a_truncated_export_is_refused_whatever_precedes_its_header() {
         );
 
         std::fs::write(&file, format!("{prefix}{whole}")).expect("written");
-        let seen = bailiwick(&fake, &format!("--org acme apply {file} --prune"));
+        let seen = bailiwick(&fake, &format!("--org acme policy apply {file} --prune"));
         assert_eq!(seen.exit, Exit::Done, "{prefix:?}: {}", seen.stderr);
     }
     assert_eq!(document(&fake), before);
@@ -164,7 +164,7 @@ fn what_is_too_large_for_a_preview_removes_nothing() {
     let text: String =
         (0..2_000).map(|n| format!("  r{n}: {}\n", "\u{1f3ea}".repeat(900))).collect();
     std::fs::write(&file, format!("resources:\n{text}")).expect("written");
-    for verb in ["apply", "preview apply"] {
+    for verb in ["policy apply", "--dry-run policy apply"] {
         let seen = bailiwick(&fake, &format!("--org acme {verb} {file} --prune"));
         assert!(
             seen.exit == Exit::Failed && seen.stderr.contains("--prune: the change is too large"),
@@ -192,7 +192,7 @@ fn a_name_passes_to_another_object_in_one_command_with_the_removal() {
     )
     .expect("written");
     let sent = fake.ids().len();
-    let seen = bailiwick(&fake, &format!("--org acme apply {file} --prune"));
+    let seen = bailiwick(&fake, &format!("--org acme policy apply {file} --prune"));
     assert_eq!((seen.exit, fake.ids().len() - sent), (Exit::Done, 2), "{}", seen.stderr);
     assert!(document(&fake).access_groups.keys().map(|id| id.as_str()).eq(["lobby"]));
     // A till that has moved may come back.
@@ -208,7 +208,7 @@ fn a_policy_is_applied_from_a_pipe() {
     writer.write_all(b"entities:\n  gift: Gift\n").expect("written");
     drop(writer);
     // The name that a shell gives to the output of a command in `<(…)`.
-    let seen = bailiwick(&fake, &format!("--org acme apply /dev/fd/{}", reader.as_raw_fd()));
+    let seen = bailiwick(&fake, &format!("--org acme policy apply /dev/fd/{}", reader.as_raw_fd()));
     assert!(
         seen.exit == Exit::Done && document(&fake).entities.contains_key("gift"),
         "{}{}",
@@ -225,8 +225,8 @@ fn a_file_that_changes_nothing_is_answered_with_the_fields_of_one_that_does() {
     let fields = |seen: &Seen| {
         seen.json().as_object().expect("an object").keys().cloned().collect::<BTreeSet<String>>()
     };
-    let preview = || bailiwick(&fake, &format!("--org acme preview apply {file} --json"));
-    let apply = || bailiwick(&fake, &format!("--org acme apply {file} --json"));
+    let preview = || bailiwick(&fake, &format!("--org acme --dry-run policy apply {file} --json"));
+    let apply = || bailiwick(&fake, &format!("--org acme policy apply {file} --json"));
     let (previewed, applied) = (preview(), apply());
     let (previewed_again, applied_again) = (preview(), apply());
     let revision = fake.revision().to_string();
@@ -254,7 +254,9 @@ fn a_retry_is_answered_with_the_fields_of_the_first_try() {
     let fields = || {
         let seen = bailiwick(
             &fake,
-            &format!("--org acme apply {file} --json --request-id 01HF7YAT00ABCDEFGHJKMNPQRS"),
+            &format!(
+                "--org acme policy apply {file} --json --request-id 01HF7YAT00ABCDEFGHJKMNPQRS"
+            ),
         );
         seen.json().as_object().expect("an object").keys().cloned().collect::<BTreeSet<String>>()
     };
@@ -267,13 +269,14 @@ fn a_file_is_applied_only_with_the_changes_and_the_impact_that_were_reviewed() {
     let file = path(&fake, "part.yaml");
     let write = |text: &str| std::fs::write(&file, text).expect("written");
     write("stores:\n  north-7: {suspended: true}\n");
-    let digest =
-        bailiwick(&fake, &format!("--org acme preview apply {file} --json")).field("digest");
+    let digest = bailiwick(&fake, &format!("--org acme --dry-run policy apply {file} --json"))
+        .field("digest");
     let (before, sent) = (document(&fake), fake.ids().len());
     // A new name changes nobody's access.
     for more in ["  north-8: {suspended: true}", "  north-8: {name: Elsewhere}"] {
         write(&format!("stores:\n  north-7: {{suspended: true}}\n{more}\n"));
-        let other = bailiwick(&fake, &format!("--org acme apply {file} --expect {digest} --json"));
+        let other =
+            bailiwick(&fake, &format!("--org acme policy apply {file} --expect {digest} --json"));
         assert_eq!(
             (other.exit, other.field("code")),
             (Exit::Failed, "conflict".to_owned()),
@@ -283,7 +286,7 @@ fn a_file_is_applied_only_with_the_changes_and_the_impact_that_were_reviewed() {
         assert_eq!((document(&fake), fake.ids().len()), (before.clone(), sent), "nothing is sent");
     }
     write("stores:\n  north-7: {suspended: true}\n");
-    let same = bailiwick(&fake, &format!("--org acme apply {file} --expect {digest}"));
+    let same = bailiwick(&fake, &format!("--org acme policy apply {file} --expect {digest}"));
     assert_eq!(same.exit, Exit::Done, "{}", same.stderr);
     assert_eq!(
         fake.arrived.borrow().last().and_then(|request| request.expect.clone()),
@@ -324,7 +327,7 @@ fn a_fault_of_a_file_is_told_with_its_place_and_nothing_is_applied() {
         ),
     ] {
         std::fs::write(&file, text).expect("written");
-        let seen = bailiwick(&fake, &format!("--org acme apply {file}"));
+        let seen = bailiwick(&fake, &format!("--org acme policy apply {file}"));
         assert_eq!(seen.exit, Exit::Failed, "{text}");
         assert!(seen.stderr.contains(told) && seen.stderr.contains("acme.yaml"), "{}", seen.stderr);
     }
@@ -341,7 +344,7 @@ tests:\n\
   - {name: elsewhere, subject: user:ann, scope: order.order_read, place: org, expect: permit}\n\
   - {subject: user:nobody, module: Campaign/Workflow, do: view, expect: deny, reason: subject_unknown}\n";
     std::fs::write(&file, cases).expect("written");
-    let seen = bailiwick(&fake, &format!("--org acme test {file}"));
+    let seen = bailiwick(&fake, &format!("--org acme policy test {file}"));
     assert_eq!(seen.exit, Exit::Failed);
     assert_eq!(
         seen.stdout,
@@ -350,10 +353,10 @@ tests:\n\
     );
     std::fs::write(&file, cases.replace("place: org, expect: permit", "place: org, expect: deny"))
         .expect("written");
-    assert_eq!(bailiwick(&fake, &format!("--org acme test {file}")).exit, Exit::Done);
+    assert_eq!(bailiwick(&fake, &format!("--org acme policy test {file}")).exit, Exit::Done);
     std::fs::write(&file, "tests: []\n").expect("written");
     assert!(
-        bailiwick(&fake, &format!("--org acme test {file}"))
+        bailiwick(&fake, &format!("--org acme policy test {file}"))
             .stderr
             .contains("add at least one test")
     );
@@ -370,7 +373,7 @@ tests:\n\
   - {subject: user:ann, scope: order.order_read, place: org, expect: permit}\n\
   - {subject: user:ann, scope: order.order_read, place: zone:east, expect: permit}\n";
     std::fs::write(&file, cases).expect("written");
-    let seen = bailiwick(&fake, &format!("--org acme test {file}"));
+    let seen = bailiwick(&fake, &format!("--org acme policy test {file}"));
     assert_eq!(seen.exit, Exit::Failed, "{}", seen.stderr);
     let told = [
         "FAILED test 1 (user:ann): invalid action `viewx`",
@@ -392,9 +395,9 @@ fn tests_that_the_cluster_cannot_answer_have_not_failed() {
     let file = path(&fake, "access.yaml");
     std::fs::write(&file, "tests:\n  - {subject: user:ann, scope: order.order_read, place: zone:east, expect: permit}\n").expect("written");
     fake.faults.borrow_mut().push_back(CallError::NoNode("no node answered in time".to_owned()));
-    let seen = bailiwick(&fake, &format!("--org acme test {file}"));
+    let seen = bailiwick(&fake, &format!("--org acme policy test {file}"));
     assert_eq!(seen.exit, Exit::Indeterminate, "{}{}", seen.stdout, seen.stderr);
-    assert_eq!(bailiwick(&fake, &format!("--org acme test {file}")).exit, Exit::Done);
+    assert_eq!(bailiwick(&fake, &format!("--org acme policy test {file}")).exit, Exit::Done);
 }
 
 /// A name that is mistyped, or that was removed, is denied whatever the policy says.
@@ -421,7 +424,7 @@ fn a_test_about_what_is_not_there_fails_unless_it_gives_that_as_the_reason() {
         ),
     ] {
         std::fs::write(&file, format!("tests:\n  - {{{case}, expect: deny}}\n")).expect("written");
-        let seen = bailiwick(&fake, &format!("--org acme test {file}"));
+        let seen = bailiwick(&fake, &format!("--org acme policy test {file}"));
         assert!(
             seen.exit == Exit::Failed && seen.stdout.contains(&format!("`{what}` not found: ")),
             "{}{}",
@@ -430,7 +433,11 @@ fn a_test_about_what_is_not_there_fails_unless_it_gives_that_as_the_reason() {
         );
         std::fs::write(&file, format!("tests:\n  - {{{case}, expect: deny, reason: {reason}}}\n"))
             .expect("written");
-        assert_eq!(bailiwick(&fake, &format!("--org acme test {file}")).exit, Exit::Done, "{case}");
+        assert_eq!(
+            bailiwick(&fake, &format!("--org acme policy test {file}")).exit,
+            Exit::Done,
+            "{case}"
+        );
     }
 }
 
@@ -442,7 +449,7 @@ fn a_test_about_a_scope_an_entity_or_an_org_that_is_not_there_fails() {
     let test = |org: &str, case: &str| {
         std::fs::write(&file, format!("tests:\n  - {{subject: user:ann, {case}, expect: deny}}\n"))
             .expect("written");
-        bailiwick(&fake, &format!("--org {org} test {file}"))
+        bailiwick(&fake, &format!("--org {org} policy test {file}"))
     };
     for there in ["scope: price.price_manage", "entity: price, do: manage"] {
         assert_eq!(test("acme", there).exit, Exit::Done, "{there}");
@@ -467,27 +474,27 @@ fn what_is_wrong_with_a_file_is_told_on_one_line_for_whoever_writes_it() {
     let fake = furnished();
     let file = path(&fake, "part.yaml");
     for (verb, text, line, told) in [
-        ("apply", "zones:\n  a: {name: A}\n  a: {name: B}\n", 3, "duplicate key `a`"),
-        ("apply", "zones: 5\n", 1, "expected a mapping"),
+        ("policy apply", "zones:\n  a: {name: A}\n  a: {name: B}\n", 3, "duplicate key `a`"),
+        ("policy apply", "zones: 5\n", 1, "expected a mapping"),
         (
-            "apply",
+            "policy apply",
             "stores:\n  north-7:\n    details: {currancy: GBP}\n",
             3,
             "unknown field `currancy`: expected one of external_ids, latitude_e7",
         ),
         (
-            "apply",
+            "policy apply",
             "access-groups:\n  kiosk:\n    grants: {Customer: {data: {levels: Read, onyl: []}}}\n",
             3,
             "a cell must be `Read`",
         ),
         (
-            "apply",
+            "policy apply",
             "org:\n  issuers:\n    - id: login\n      colour: red\n",
             4,
             "unknown field `org.issuers.0.colour`",
         ),
-        ("test", "tests: 5\n", 1, "expected a list"),
+        ("policy test", "tests: 5\n", 1, "expected a list"),
     ] {
         std::fs::write(&file, text).expect("written");
         let seen = bailiwick(&fake, &format!("--org acme {verb} {file}"));
@@ -529,9 +536,9 @@ fn a_file_of_many_long_texts_is_applied_in_parts_that_the_log_can_hold() {
 fn apply(fake: &Fake, text: &str) -> Seen {
     let file = path(fake, "part.yaml");
     std::fs::write(&file, text).expect("written");
-    let seen = bailiwick(fake, &format!("--org acme apply {file}"));
+    let seen = bailiwick(fake, &format!("--org acme policy apply {file}"));
     assert_eq!(seen.exit, Exit::Done, "{}", seen.stderr);
-    let again = bailiwick(fake, &format!("--org acme apply {file}"));
+    let again = bailiwick(fake, &format!("--org acme policy apply {file}"));
     assert!(again.stdout.contains("nothing to change"), "{}{}", again.stdout, again.stderr);
     seen
 }
@@ -681,7 +688,7 @@ fn case_keycloak_25225_an_org_with_a_name_and_no_more_is_renamed_and_nothing_els
 fn case_keycloak_config_cli_1542_a_corrected_name_leaves_a_suspended_user_suspended_with_groups_and_sets()
  {
     let fake = furnished();
-    bailiwick(&fake, "--org acme suspend user ann");
+    bailiwick(&fake, "--org acme user suspend ann");
     let mut before = document(&fake);
     apply(
         &fake,
@@ -696,7 +703,7 @@ fn case_keycloak_config_cli_1542_a_corrected_name_leaves_a_suspended_user_suspen
 #[test]
 fn case_shopifex_45_the_other_spelling_of_a_scope_is_taken_as_commands_take_it() {
     let fake = furnished();
-    bailiwick(&fake, "--org acme entity create warranty --name Warranty");
+    bailiwick(&fake, "--org acme access-control entity create warranty --name Warranty");
     let scopes = "      - warranty.warranty_read_own\n      - warranty.warranty_manage_own\n";
     apply(
         &fake,
@@ -736,7 +743,7 @@ fn what_people_write_into_a_file_is_taken_or_refused_at_its_line() {
     ] {
         let file = path(&fake, "part.yaml");
         std::fs::write(&file, text).expect("written");
-        let seen = bailiwick(&fake, &format!("--org acme apply {file}"));
+        let seen = bailiwick(&fake, &format!("--org acme policy apply {file}"));
         assert!(seen.exit == Exit::Failed && seen.stderr.contains(told), "{text}{}", seen.stderr);
     }
     assert_eq!(document(&fake), before);
@@ -749,10 +756,10 @@ fn applying_tells_whose_access_changes_as_its_preview_does_and_asks_for_a_large_
         let fake = furnished();
         let path = path(&fake, "part.yaml");
         std::fs::write(&path, file).expect("written");
-        let preview = bailiwick(&fake, &format!("--org acme preview apply {path}"));
+        let preview = bailiwick(&fake, &format!("--org acme --dry-run policy apply {path}"));
         let seen = super::words_of(
             &fake,
-            super::help::shell(&format!("bailiwick --org acme apply {path}{line}")),
+            super::help::shell(&format!("bailiwick --org acme policy apply {path}{line}")),
             typed,
         );
         let suspended = document(&fake).stores.values().filter(|store| store.suspended).count();
@@ -805,14 +812,14 @@ fn what_reaches_many_is_asked_for_on_a_terminal_whatever_the_command() {
         assert!(refused || seen.exit == Exit::Done, "{line}: {}", seen.stderr);
         refused
     };
-    for many in ["suspend zone north", "default clear", "suspend org acme"] {
+    for many in ["zone suspend north", "access-group default clear", "org suspend acme"] {
         assert!(refused(many), "{many}");
     }
     for few in [
-        "suspend store north-7",
-        "suspend user ann",
-        "allocate --group Admin --zone north",
-        "resume zone north",
+        "store suspend north-7",
+        "user suspend ann",
+        "store allocate --group Admin --zone north",
+        "zone resume north",
     ] {
         assert!(!refused(few), "{few}");
     }

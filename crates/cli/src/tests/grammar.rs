@@ -1,12 +1,13 @@
-//! The grammar of the command line, its released spellings, and the advice for a wrong guess.
+//! The grammar of the command line, its synonyms, and the advice for a wrong guess.
 
-use super::help::{examples, leaves, parse, shell, visible};
+use std::path::Path;
+
+use super::help::{examples, leaves, parse};
 use super::in_acme::done;
 use super::{assert_has, shelled};
+use crate::args::Verb;
 use crate::exit::Exit;
 use crate::grammar::help::presented;
-use crate::grammar::parsing::respelled;
-use crate::grammar::spellings::MOVED;
 use crate::testing::Fake;
 
 /// The commands that have no noun.
@@ -17,7 +18,7 @@ const SYNONYMS: &str = "ls view get describe new register update rename delete r
 
 #[test]
 fn every_command_is_a_question_or_a_noun_with_a_verb() {
-    for command in visible(&presented()) {
+    for command in presented().get_subcommands() {
         let is_verb = VERBS.split(' ').any(|verb| verb == command.get_name());
         assert_eq!(command.is_subcommand_required_set(), !is_verb, "{}", command.get_name());
     }
@@ -42,50 +43,35 @@ fn every_command_is_a_question_or_a_noun_with_a_verb() {
 }
 
 #[test]
-fn every_example_has_the_current_spelling() {
+fn every_example_is_valid() {
     for line in leaves().iter().flat_map(|(_, command)| examples(command)) {
-        let words = shell(&line);
-        let released = ["preview", "propose", "--subject", "--do", "--table", "--property"];
-
-        assert_eq!(respelled(&words), words);
-        assert!(!words.iter().any(|word| released.contains(&word.as_str())), "{line}");
+        assert!(parse(&line).is_ok(), "{line}");
     }
 }
 
 #[test]
-fn a_moved_command_has_the_same_value_under_both_paths() {
-    let lines = Vec::from_iter(leaves().iter().flat_map(|(_, command)| examples(command)));
-    for (current, released) in MOVED {
-        let line = lines
-            .iter()
-            .find(|line| line.contains(current) && !line.contains("--if"))
-            .expect(current);
-        let old_line = line.replacen(current, released, 1);
-
-        assert_eq!(parse(line).unwrap().verb, parse(&old_line).unwrap().verb, "{line}");
-        assert_eq!(respelled(&shell(&old_line)), shell(line));
-    }
-}
-
-#[test]
-fn flags_and_synonyms_have_the_value_of_the_released_spelling() {
-    for (current, released) in [
-        ("user suspend bo --dry-run", "preview suspend user bo"),
-        ("--dry-run users --org acme disable bo", "preview --org acme suspend user bo"),
-        ("user delete bo --propose", "propose user remove bo"),
-        ("user rm bo --propose-for 2d --dry-run", "propose --for 2d --dry-run user remove bo"),
-        (
-            "zone suspend north --when 2h --propose",
-            "schedule --when 2h --propose suspend zone north",
-        ),
-        ("preview app add erp", "preview application register erp"),
+fn synonyms_plurals_and_the_order_of_flags_do_not_change_a_command() {
+    for (typed, shown) in [
+        ("--dry-run users --org acme disable bo", "user suspend bo --dry-run"),
+        ("user delete bo --propose", "user remove bo --propose"),
+        ("app register erp", "application create erp"),
+        ("access-group deactivate Kiosk", "access-group suspend Kiosk"),
+        ("review delete q4", "review remove q4"),
         ("stores view north-7", "store show north-7"),
         ("--dry-run import users a.csv", "import users a.csv --dry-run"),
+        ("import --json jobs", "import jobs"),
         ("user-group member add Leads bo", "user-group members add Leads bo"),
-        ("user move bo --to zone:east", "user move bo --to-place zone:east"),
+        ("user move bo --to-place zone:east", "user move bo --to zone:east"),
     ] {
-        assert_eq!(parse(current).unwrap().verb, parse(released).unwrap().verb, "{current}");
+        let [typed, shown] = [typed, shown].map(|line| parse(line).expect(line));
+        assert_eq!((typed.verb, typed.mode), (shown.verb, shown.mode));
     }
+}
+
+#[test]
+fn a_file_may_have_the_name_of_a_subcommand() {
+    let Some(Verb::Subcommand(import)) = parse("import users jobs").unwrap().verb else { panic!() };
+    assert_eq!(import.as_import().and_then(|args| args.file.as_deref()), Some(Path::new("jobs")));
 }
 
 #[test]
@@ -102,7 +88,8 @@ fn a_flag_of_a_change_is_never_ignored() {
         "schedule list --propose",
         "tour --dry-run",
         "--propose",
-        "schedule store suspend north-8",
+        "schedule cancel 1 --when 2h",
+        "explain ada GET /v2/customers --if 'store suspend north-8 --when 2h'",
     ] {
         assert_eq!(shelled(&fake, &format!("--org acme {line}")).exit, Exit::Usage, "{line}");
     }
@@ -126,6 +113,9 @@ fn a_wrong_guess_names_the_right_command() {
         ("who-can refund/issue --at north-7", "use --place"),
         ("user suspend", "`bailiwick user suspend bob"),
         ("undo last", "`bailiwick audit list`"),
+        ("allocate north-7", "`bailiwick store allocate`"),
+        ("suspend user bo", "`bailiwick user suspend`"),
+        ("apply acme.yaml", "`bailiwick policy apply`"),
         ("till polish", "expected create, list, show"),
     ] {
         let error = parse(guess).expect_err(guess);

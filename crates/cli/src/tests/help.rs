@@ -57,7 +57,7 @@ fn the_help_of_a_subcommand_has_one_line_about_the_common_flags() {
 #[test]
 fn every_command_is_in_one_group() {
     let program = help::presented();
-    let mut visible = Vec::from_iter(visible(&program).map(Command::get_name));
+    let mut visible = Vec::from_iter(program.get_subcommands().map(Command::get_name));
     let mut listed = listed("");
     visible.sort_unstable();
     listed.sort_unstable();
@@ -70,7 +70,6 @@ fn every_command_is_in_one_group() {
 fn accepted_flags(fake: &Fake, cli: &Cli) -> [bool; 3] {
     let subcommand = match cli.verb.clone() {
         Some(Verb::Subcommand(subcommand)) => subcommand,
-        Some(Verb::Preview { subcommand }) => *subcommand,
         _ => return [false; 3],
     };
     let context = Context {
@@ -106,7 +105,7 @@ fn a_command_shows_the_flags_of_a_change_if_one_of_its_examples_accepts_them() {
         match path.split(' ').collect::<Vec<_>>()[..] {
             // With `--without-key`, it creates no secret.
             ["application", "create"] => accepted[2] = true,
-            ["schedule", "cancel"] => accepted = [true, true, false],
+            ["schedule", "cancel"] => accepted[2] = false,
             // These are rejected only once the command is built.
             ["role", "endpoint-privilege", "create"] => continue,
             ["cluster", "catalogue", _]
@@ -139,9 +138,9 @@ fn words_are_consistent() {
 }
 
 #[test]
-fn released_flag_names_are_hidden_aliases() {
+fn the_aliases_of_flags_work_but_are_not_in_the_help() {
     for (command, name, alias, value) in [
-        ("application register erp", "--key-ttl", "--key-lasts", "90d"),
+        ("application create erp", "--key-ttl", "--key-lasts", "90d"),
         ("application rotate-key erp", "--key-ttl", "--key-lasts", "90d"),
         ("application rotate-key erp", "--key-no-expiry", "--key-for-ever", ""),
         ("user invite bob", "--ttl", "--lasts", "3d"),
@@ -181,11 +180,7 @@ pub(super) fn parse(line: &str) -> Result<Cli, clap::Error> {
     Cli::from_words(&shell(line))
 }
 
-pub(super) fn visible(command: &Command) -> impl Iterator<Item = &Command> {
-    command.get_subcommands().filter(|child| !child.is_hide_set())
-}
-
-/// The visible commands that can be run, each with its path, such as `zone create`.
+/// The commands that can be run, each with its path, such as `zone create`.
 pub(super) fn leaves() -> Vec<(String, Command)> {
     let mut program = help::presented().disable_help_subcommand(true);
     program.build();
@@ -193,7 +188,8 @@ pub(super) fn leaves() -> Vec<(String, Command)> {
     let mut found = Vec::new();
     let mut pending = vec![(String::new(), &program)];
     while let Some((path, command)) = pending.pop() {
-        let children = visible(command).map(|it| (format!("{path} {}", it.get_name()), it));
+        let children =
+            command.get_subcommands().map(|it| (format!("{path} {}", it.get_name()), it));
         pending.extend(children);
         if !path.is_empty() && !command.is_subcommand_required_set() {
             found.push((path.trim().to_owned(), command.clone()));

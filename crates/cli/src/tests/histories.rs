@@ -36,7 +36,7 @@ fn imports_and_policy_files_show_who_joined_a_group() {
     let file = fake.jobs.path().join("acme.yaml").display().to_string();
     done(&fake, &format!("export org {file}"));
     done(&fake, "user-group members remove Leads cy");
-    done(&fake, &format!("apply {file}"));
+    done(&fake, &format!("policy apply {file}"));
     let expected = ["Cy (user:cy) joined", "Cy (user:cy) left", "Cy (user:cy) joined"];
     assert_eq!(history(&fake, "user-group:leads"), expected);
     assert_eq!(history(&fake, "user-group:Leads"), expected, "by name");
@@ -85,10 +85,10 @@ fn roles_and_access_controls_show_their_holders() {
 #[test]
 fn an_access_group_shows_its_stores_and_when_it_was_the_default() {
     let fake = after(&[
-        "allocate --group POS north-7 north-8",
-        "allocate --group Admin north-7",
-        "allocate --clear north-8",
-        "default set Admin --yes",
+        "store allocate --group POS north-7 north-8",
+        "store allocate --group Admin north-7",
+        "store allocate --clear north-8",
+        "access-group default set Admin --yes",
     ]);
     let expected = [
         "Acme (org:acme) made it the default",
@@ -106,7 +106,7 @@ fn places_show_what_moved_in_and_out() {
     let fake = after(&[
         "store edit north-8 --zone east --concept quayside",
         "till create north-7/t2",
-        "suspend till north-7/t2",
+        "till suspend north-7/t2",
         "till remove north-7/t2",
     ]);
     let expected = [

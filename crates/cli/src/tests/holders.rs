@@ -10,9 +10,9 @@ use crate::exit::Exit;
 use crate::testing::Fake;
 
 const DAY_MS: u64 = 86_400_000;
-const WHO_CAN: &str = "--org acme who-can --module Member_Care/Customer_Profile --do edit";
-const CHECK_KIT: &str = "--org acme check --subject user:kit --module \
-    Member_Care/Customer_Profile --do edit --place store:north-7";
+const WHO_CAN: &str = "--org acme who-can Member_Care/Customer_Profile=edit";
+const CHECK_KIT: &str =
+    "--org acme check user:kit Member_Care/Customer_Profile=edit --place store:north-7";
 
 /// On 14 November 2023, Kit may edit profiles at `north-7` until the 16th, and Lee at `east-1`.
 fn staffed() -> Fake {
@@ -150,7 +150,7 @@ fn reports_as_of_a_date_read_the_end_of_that_day_with_its_time_limits() {
         };
         assert_eq!((has_zoe("3d"), has_zoe("2023-11-18")), (false, true), "{command}");
     }
-    let rights = done(&fake, "--org acme what-can --subject user:kit --as-of 2023-11-15");
+    let rights = done(&fake, "--org acme what-can user:kit --as-of 2023-11-15");
     assert!(rights.stdout.contains("Customer Profile"), "{rights:?}");
 }
 
@@ -163,9 +163,17 @@ fn as_of_is_rejected_where_it_cannot_be_honoured() {
         ("user list --as-of soon", Exit::Usage, "expected a date"),
         ("--at local user list --as-of 0s", Exit::Usage, "cannot be used with"),
         ("audit list --as-of 0s", Exit::Usage, "use --since and --until"),
-        ("usage --as-of 0s", Exit::Usage, "only to commands that read the policy"),
-        ("default clear --as-of 0s", Exit::Usage, "only to commands that read the policy"),
-        ("preview default clear --as-of 0s", Exit::Usage, "only to commands that read the policy"),
+        ("audit usage --as-of 0s", Exit::Usage, "only to commands that read the policy"),
+        (
+            "access-group default clear --as-of 0s",
+            Exit::Usage,
+            "only to commands that read the policy",
+        ),
+        (
+            "--dry-run access-group default clear --as-of 0s",
+            Exit::Usage,
+            "only to commands that read the policy",
+        ),
     ] {
         let seen = bailiwick(&fake, &format!("--org acme {line}"));
         assert!(seen.exit == exit && seen.stderr.contains(message), "{line}: {seen:?}");
@@ -175,21 +183,21 @@ fn as_of_is_rejected_where_it_cannot_be_honoured() {
 #[test]
 fn a_past_denial_is_explained_at_its_revision_followed_by_the_change_since() {
     let fake = Fake::acme();
-    done(&fake, "--org acme default clear");
+    done(&fake, "--org acme access-group default clear");
     let denied = fake.revision();
     fake.call_endpoint("acme", "north-7/t1", "POST", "/v2/customers", 3);
-    let unchanged = done(&fake, "--org acme denies --explain").stdout;
+    let unchanged = done(&fake, "--org acme audit denies --explain").stdout;
     assert!(unchanged.contains(&format!("still denied at r{denied}")), "{unchanged}");
 
-    done(&fake, "--org acme allocate --group POS north-7 --reason pilot");
+    done(&fake, "--org acme store allocate --group POS north-7 --reason pilot");
     let since = format!("permitted since r{}: allocate store:north-7, by ", fake.revision());
     done(&fake, "--org acme zone create west --name West");
-    let text = done(&fake, "--org acme denies --explain").stdout;
+    let text = done(&fake, "--org acme audit denies --explain").stdout;
     let because = format!("denied at r{denied} because store `north-7` has no access group");
     assert!(text.contains(&because) && text.contains(&since) && text.contains("“pilot”"), "{text}");
 
     let explain = format!(
-        "--org acme explain --subject till:north-7/t1 --action POST --resource /v2/customers --at \
+        "--org acme explain till:north-7/t1 POST /v2/customers --at \
          at_exactly={denied}"
     );
     let seen = shelled(&fake, &explain);
@@ -206,7 +214,7 @@ fn denials_name_their_revision_and_are_filtered_by_time() {
     let fake = Fake::acme();
     fake.call_endpoint("acme", "north-7/t1", "GET", "/v2/nothing", 3);
     let rows = |flags: &str| {
-        done(&fake, &format!("--org acme denies --json {flags}")).json()["rows"].clone()
+        done(&fake, &format!("--org acme audit denies --json {flags}")).json()["rows"].clone()
     };
     assert_eq!(rows("--since 1h")[0]["revision"], json!(fake.revision()));
     assert_eq!(rows("--since 2023-11-15"), json!([]));

@@ -7,12 +7,12 @@ use super::{Seen, shelled};
 use crate::exit::Exit;
 use crate::testing::Fake;
 
-const SET: &str = "issuer set login --issuer https://login.example.com/ --user email";
+const SET: &str = "org issuer set login --issuer https://login.example.com/ --user email";
 
 fn acme(version: ClusterVersion) -> Fake {
     let fake = Fake::acme_at(version);
     fake.cluster_version.set(version);
-    expect(&fake, Exit::Done, "catalogue allow-host login.example.com");
+    expect(&fake, Exit::Done, "cluster catalogue allow-host login.example.com");
     fake
 }
 
@@ -24,7 +24,7 @@ fn expect(fake: &Fake, exit: Exit, line: &str) -> Seen {
 }
 
 fn show_fields(fake: &Fake, names: &[&str]) -> Value {
-    let issuer = expect(fake, Exit::Done, "issuer show login --json").json();
+    let issuer = expect(fake, Exit::Done, "org issuer show login --json").json();
     names.iter().map(|name| issuer[*name].clone()).collect()
 }
 
@@ -39,7 +39,8 @@ fn options_are_set_kept_and_cleared() {
 
     let all = "--email-verification vouched --audience-claim cid --sign-in-client cli \
                --sign-in-scope email";
-    let preview = expect(&fake, Exit::Done, &format!("preview {SET} --audience api {all}")).stdout;
+    let preview =
+        expect(&fake, Exit::Done, &format!("--dry-run {SET} --audience api {all}")).stdout;
     assert!(preview.contains("issuer login email_verification: required → vouched"), "{preview}");
     expect(&fake, Exit::Done, &format!("{SET} --audience api {all}"));
     expect(&fake, Exit::Done, &format!("{SET} --audience web"));
@@ -48,7 +49,7 @@ fn options_are_set_kept_and_cleared() {
     let cleared = "--audience api --audience-claim aud --sign-in-client ''";
     expect(&fake, Exit::Done, &format!("{SET} {cleared}"));
     assert_eq!(show_fields(&fake, &options), json!(["vouched", "aud", null, []]));
-    assert!(expect(&fake, Exit::Failed, "issuer show other").stderr.contains("not found"));
+    assert!(expect(&fake, Exit::Failed, "org issuer show other").stderr.contains("not found"));
 }
 
 #[test]
@@ -70,5 +71,5 @@ fn version_1_keeps_the_released_flags_and_names_what_needs_version_2() {
     }
     expect(&fake, Exit::Done, &released);
     assert_eq!(show_fields(&fake, &["email_verification"]), json!(["assumed"]));
-    assert!(expect(&fake, Exit::Done, "issuer list").stderr.contains("not marked as verified"));
+    assert!(expect(&fake, Exit::Done, "org issuer list").stderr.contains("not marked as verified"));
 }

@@ -16,7 +16,7 @@ fn acme() -> Fake {
 fn labels_are_set_shown_and_removed() {
     let fake = acme();
     done(&fake, "store create bos --name Boston --label zip=02134 --label 'owner=Ace, Inc.'");
-    let preview = done(&fake, "preview store edit bos --label zip=02135").stdout;
+    let preview = done(&fake, "--dry-run store edit bos --label zip=02135").stdout;
     assert_has(&preview, "label.zip: 02134 → 02135");
     done(&fake, "store edit bos --label owner= --label state=MA");
     let labels = json!({"state": "MA", "zip": "02134"});
@@ -31,12 +31,12 @@ fn labels_are_set_shown_and_removed() {
 fn a_policy_file_keeps_values_that_look_like_numbers() {
     let fake = acme();
     let text = "stores:\n  north-7:\n    labels: {zip: 02134, area: 1.50, open: no}\n";
-    done(&fake, &format!("apply {} --yes", file(&fake, "part.yaml", text)));
+    done(&fake, &format!("policy apply {} --yes", file(&fake, "part.yaml", text)));
     let labels = json!({"area": "1.50", "open": "no", "zip": "02134"});
     assert_eq!(done(&fake, "--json store show north-7").json()["labels"], labels);
     let export = file(&fake, "all.yaml", &done(&fake, "export org").stdout);
     done(&fake, "store edit north-7 --label zip=1 --label extra=1");
-    done(&fake, &format!("apply {export} --yes"));
+    done(&fake, &format!("policy apply {export} --yes"));
     assert_eq!(done(&fake, "--json store show north-7").json()["labels"], labels);
 }
 
@@ -46,10 +46,10 @@ fn a_change_with_a_mistaken_or_empty_selection_sends_nothing() {
     done(&fake, "store edit north-7 --label owner=ace");
     let before = fake.revision();
     for command in [
-        "allocate --group Admin east-1",
-        "suspend store",
-        "resume store",
-        "break-glass --group Admin --for 1h --reason test",
+        "store allocate --group Admin east-1",
+        "store suspend",
+        "store resume",
+        "access-group break-glass --group Admin --for 1h --reason test",
     ] {
         for (selector, error) in
             [("!ownr:ace", "did you mean `owner`?"), ("owner:b", "no store matches")]
@@ -69,7 +69,7 @@ fn a_large_selection_is_changed_in_batches() {
     let stores = file(&fake, "stores.csv", &format!("code,name,ZIP\n{rows}"));
     done(&fake, &format!("import stores {stores} --label ZIP --yes"));
     let before = fake.revision().0;
-    done(&fake, "suspend store --where zip:00001.. --yes");
+    done(&fake, "store suspend --where zip:00001.. --yes");
     let suspended = fake.org("acme").stores.values().filter(|store| !store.active).count();
     assert_eq!((suspended, fake.revision().0 - before), (2_001, 2));
 }
@@ -91,11 +91,11 @@ fn jobs_can_be_limited_to_the_cluster() {
     let stores = file(&fake, "stores.csv", "code,name\naus,Austin\n");
     let id = done(&fake, &format!("--json import stores {stores} --yes")).field("job");
     let count = |line: &str| done(&fake, line).json()["jobs"].as_array().unwrap().len();
-    assert_eq!(count("--json jobs --this-cluster"), 1);
+    assert_eq!(count("--json import jobs --this-cluster"), 1);
     let path = fake.jobs.path().join(format!("{id}.json"));
     let mut job: serde_json::Value =
         serde_json::from_slice(&std::fs::read(&path).unwrap()).unwrap();
     job["cluster"] = "other".into();
     std::fs::write(&path, job.to_string()).unwrap();
-    assert_eq!((count("--json jobs --this-cluster"), count("--json jobs")), (0, 1));
+    assert_eq!((count("--json import jobs --this-cluster"), count("--json import jobs")), (0, 1));
 }

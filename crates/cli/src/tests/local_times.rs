@@ -22,9 +22,9 @@ fn a_loan_ends_with_the_hosts_own_day() {
     let end = "access ends on Sat 2023-11-18 00:00 America/Los_Angeles (2023-11-18T08:00:00Z)";
     assert!(seen.stderr.contains(end) && !seen.stderr.contains("local`"), "{}", seen.stderr);
 
-    let check = "--org acme check --subject user:kim --table refund --do issue --place store:east-1 \
-                 --property resource.amount=5";
-    done(&fake, "rule set any --group Managers --allow refund/issue");
+    let check = "--org acme check user:kim refund/issue --place store:east-1 \
+                 resource.amount=5";
+    done(&fake, "rule create any --group Managers --allow refund/issue");
     let at = |time: &str| shelled(&fake, &format!("{check} --time '{time}'")).exit;
     assert_eq!([at("friday 23:59 local"), at("saturday local")], [Exit::Done, Exit::Denied]);
 }
@@ -61,7 +61,7 @@ fn local_is_refused_where_stores_differ_and_is_utc_without_a_time_zone() {
 
 #[test]
 fn a_schedule_can_be_due_at_the_stores_own_time() {
-    let seen = done(&chain(), "schedule --when '2023-12-01 22:00 local' suspend store east-1");
+    let seen = done(&chain(), "--when '2023-12-01 22:00 local' store suspend east-1");
     assert!(seen.stderr.contains("(2023-12-02T06:00:00Z"), "{}", seen.stderr);
 }
 

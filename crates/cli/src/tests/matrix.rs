@@ -19,7 +19,7 @@ fn acme() -> Fake {
     let fake = Fake::acme();
     for line in [
         "access-group create Kiosk --grant Customer=Write --only Customer=POST_/v2/customers",
-        "allocate --group Kiosk east-1 --yes",
+        "store allocate --group Kiosk east-1 --yes",
         "permission-set create Desk --grant Member_Care/Customer_PII=VC",
         "user create kit --name Kit_Arden --place zone:north",
         "user sets add kit Desk --place store:north-7 --place store:north-8 --until 2030-03-26",
@@ -43,8 +43,10 @@ fn every_kind_has_a_subcommand() {
 
 #[test]
 fn access_groups_show_stores_levels_and_limits() {
-    let seen =
-        in_acme(&acme(), "matrix access-groups --rows =Customer --columns POS,Kiosk --unfold");
+    let seen = in_acme(
+        &acme(),
+        "policy matrix access-groups --rows =Customer --columns POS,Kiosk --unfold",
+    );
     assert_eq!(
         seen.stdout.lines().collect::<Vec<_>>(),
         [
@@ -62,7 +64,7 @@ fn access_groups_show_stores_levels_and_limits() {
 #[test]
 fn every_format_keeps_places_and_end_dates() {
     let fake = acme();
-    let command = "matrix users --modules --columns kit --granted-only";
+    let command = "policy matrix users --modules --columns kit --granted-only";
     let conditions = "at store:north-7, store:north-8 until 2030-03-27T00:00:00Z through Desk";
     assert_eq!(
         in_acme(&fake, command).stdout.lines().collect::<Vec<_>>(),
@@ -108,7 +110,8 @@ fn a_comparison_shows_earlier_values_and_removed_objects() {
     let before = fake.revision();
     in_acme(&fake, "permission-set edit Desk --grant Member_Care/Customer_PII=V --yes");
     in_acme(&fake, "permission-set remove Seasonal --yes");
-    let command = format!("matrix permission-sets --compare-with {before} --differences-only");
+    let command =
+        format!("policy matrix permission-sets --compare-with {before} --differences-only");
     assert_eq!(
         in_acme(&fake, &format!("{command} --csv")).stdout.lines().collect::<Vec<_>>(),
         [
@@ -126,7 +129,7 @@ fn a_file_is_text_to_a_spreadsheet_and_is_never_overwritten() {
     in_acme(&fake, "user create zoe --name =Zoë --place zone:north");
     let file = fake.jobs.path().join("users.csv");
     let command =
-        format!("bailiwick --org acme matrix users --columns zoe --out {}", file.display());
+        format!("bailiwick --org acme policy matrix users --columns zoe --out {}", file.display());
     let save = || super::words_of(&fake, super::help::shell(&command), None);
     let seen = save();
     assert_eq!((seen.exit, seen.stdout.as_str()), (Exit::Done, ""), "{}", seen.stderr);
@@ -151,12 +154,12 @@ fn invalid_arguments_name_the_problem() {
         (&format!("--rows {terms}"), Exit::Failed, "the row filter is too long"),
         ("--out /nowhere/users.csv", Exit::Failed, "cannot write /nowhere/users.csv"),
     ] {
-        let seen = bailiwick(&fake, &format!("--org acme matrix users {flags}"));
+        let seen = bailiwick(&fake, &format!("--org acme policy matrix users {flags}"));
         let output = format!("{}{}", seen.stdout, seen.stderr);
         assert_eq!(seen.exit, exit, "{flags}: {output}");
         assert!(output.contains(message), "{flags}: {output}");
     }
-    let seen = in_acme(&fake, "matrix users --columns nobody");
+    let seen = in_acme(&fake, "policy matrix users --columns nobody");
     assert!(seen.stdout.is_empty() && seen.stderr.contains("no results"), "{seen:?}");
 }
 
@@ -177,7 +180,7 @@ fn add_users(fake: &Fake, count: usize, places: &[Place]) {
 fn a_matrix_larger_than_a_window_is_read_completely() {
     let fake = acme();
     add_users(&fake, 1_100, &[Place::Org]);
-    let json = in_acme(&fake, "matrix users --modules --columns copy --json").json();
+    let json = in_acme(&fake, "policy matrix users --modules --columns copy --json").json();
     assert_eq!(json["columns"].as_array().map(Vec::len), Some(1_100));
     let rows = json["rows"].as_array().expect("rows");
     let modules = rows.iter().filter(|row| row["kind"] == "module");

@@ -54,7 +54,7 @@ fn a_dry_run_and_a_preview_change_nothing() {
     let fake = Fake::empty();
     for line in [
         "cluster remove 3 --dry-run",
-        "preview cluster remove 3",
+        "--dry-run cluster remove 3",
         "--read-only cluster remove 3 --dry-run",
     ] {
         let seen = bailiwick(&fake, line);
@@ -66,7 +66,7 @@ fn a_dry_run_and_a_preview_change_nothing() {
     }
     assert!(asked(&fake).iter().all(|(_, dry_run)| *dry_run));
     assert_eq!(bailiwick(&fake, "cluster remove 3 --dry-run --json").field("outcome"), "dry_run");
-    assert_eq!(bailiwick(&fake, "preview cluster status").exit, Exit::Usage);
+    assert_eq!(bailiwick(&fake, "--dry-run cluster status").exit, Exit::Usage);
 }
 
 #[test]
@@ -137,7 +137,7 @@ fn a_replacement_makes_the_same_changes_wherever_it_was_interrupted() {
 #[test]
 fn a_replacement_is_previewed_and_confirmed() {
     let fake = without_node_2();
-    for line in ["cluster replace pod-2 --dry-run", "preview cluster replace 2"] {
+    for line in ["cluster replace pod-2 --dry-run", "--dry-run cluster replace 2"] {
         let seen = bailiwick(&fake, line);
         assert!(seen.stdout.contains("if its data is intact, start it instead"), "{seen:?}");
         assert!(seen.stdout.ends_with("voters 1, 3, 4\nnothing was changed\n"), "{seen:?}");

@@ -98,8 +98,8 @@ impl Fake {
             "--org acme zone create north --name North",
             "--org acme zone create east --name East",
             "--org acme concept create quayside --name Quayside",
-            "--org acme default set POS",
-            "--org acme resource create Customer",
+            "--org acme access-group default set POS",
+            "--org acme endpoint resource create Customer",
             "--org acme endpoint create POST /v2/customers --resource Customer",
             "--org acme endpoint create DELETE /v2/customers/{id} --resource Customer",
             "--org acme store create north-7 --name Hexham --zone north",
@@ -203,16 +203,9 @@ fn words_of(fake: &Fake, words: Vec<String>, terminal: Option<ReadLine>) -> Seen
     let ended = runtime.block_on(async {
         let exit = match &cli.verb {
             Some(Verb::Subcommand(subcommand)) => {
-                run::subcommand(&context, subcommand, &mut out).await
+                run::in_mode(&context, &cli.mode, subcommand, &mut out).await
             }
-            Some(Verb::Preview { subcommand }) => {
-                run::preview(&context, subcommand, &mut out).await
-            }
-            Some(Verb::Propose(args)) => run::propose(&context, args, &mut out).await,
-            Some(Verb::Schedule(args)) => {
-                crate::run::scheduling::run(&context, args, &mut out).await
-            }
-            Some(Verb::Completions { .. } | Verb::Man { .. } | Verb::Tour) | None => Ok(Exit::Done),
+            Some(Verb::Setup(_) | Verb::Tour) | None => Ok(Exit::Done),
         }?;
 
         let Some(limit) = cli.common.wait_for_followers else { return Ok(exit) };

@@ -28,13 +28,13 @@ const SPELLINGS: [(&str, &[&str]); 7] = [
 /// The commands that only read.
 const READS: &[&str] = &[
     "check {subject} refund/issue amount=5 --place {store}",
-    "check --subject {subject} --table refund --do issue --property resource.amount=5 --place {store}",
+    "check {subject} refund/issue resource.amount=5 --place {store}",
     "explain {subject} refund/issue amount=5 place={store}",
     "what-can {subject} --place {store}",
-    "what-can --subject {subject}",
+    "what-can {subject}",
     "check kit refund/peek --place {store} --created-by {user}",
     "who-can refund/issue --place {store}",
-    "who-can --table refund --do issue --place {store}",
+    "who-can refund/issue --place {store}",
     "policy compare {subject} ada --place {store}",
     "policy matrix access-groups --place {zone} --rows Customer",
     "policy matrix permission-sets --place {store} --granted-only",
@@ -96,7 +96,7 @@ const CHANGES: &[&str] = &[
     "review confirm q1 {user}",
     "review revoke q1 {user}",
     "rule create void --group Leads --allow sale/void --place {zone} --except-place {store}",
-    "rule set void --group Leads --allow sale/void --place {zone} --except-place {store}",
+    "rule create void --group Leads --allow sale/void --place {zone} --except-place {store}",
     "rule edit refund --place {zone} --except-place {store}",
     "rule limit refund --place {store} --up-to 20",
     "store hours set {zone} --open 'Mon 08:00-12:00'",
@@ -193,7 +193,7 @@ fn the_commands_above_include_every_argument_that_takes_a_place() {
             assert!(all.any(|line| line.starts_with(path) && line.contains(&flag)), "{path}{flag}");
         }
 
-        for inner in command.get_subcommands().filter(|it| !it.is_hide_set()) {
+        for inner in command.get_subcommands() {
             check(inner, &format!("{path}{} ", inner.get_name()));
         }
     }

@@ -1,4 +1,4 @@
-//! Policy files in pipelines: `lint policy`, `diff --file` and `test --if`.
+//! Policy files in pipelines: `policy lint policy`, `policy diff --file` and `policy test --if`.
 
 use super::{Exit, shelled as bailiwick};
 use crate::testing::Fake;
@@ -25,9 +25,13 @@ fn tests_run_against_a_change_that_is_not_made() {
     let (first, second) =
         (write(&fake, "a.yaml", TESTS), write(&fake, "b.yaml", redirected(TESTS)));
     let (change, before) = (write(&fake, "change.yaml", redirected(SUSPEND)), fake.revision());
-    assert_eq!(bailiwick(&fake, &format!("--org acme test {first} {second}")).exit, Exit::Done);
-    for command in [format!("apply {change}"), "suspend store north-7".to_owned()] {
-        let seen = bailiwick(&fake, &format!("--org acme test {first} {second} --if '{command}'"));
+    assert_eq!(
+        bailiwick(&fake, &format!("--org acme policy test {first} {second}")).exit,
+        Exit::Done
+    );
+    for command in [format!("policy apply {change}"), "store suspend north-7".to_owned()] {
+        let seen =
+            bailiwick(&fake, &format!("--org acme policy test {first} {second} --if '{command}'"));
         assert_eq!(seen.exit, Exit::Failed, "{}", seen.stderr);
         assert!(seen.stdout.contains(&format!("broken by the change [{second}:2]")), "{seen:?}");
         assert!(seen.stdout.ends_with("2 tests: 0 passed, 2 failed, 2 broken by the change\n"));
@@ -45,7 +49,7 @@ fn a_run_fails_if_one_of_its_files_has_no_tests() {
         (write(&fake, "assume.yaml", format!("{TESTS}assume: {{}}\n")), "pass --if"),
         ("'no-such-directory/*.yaml'".to_owned(), "the pattern matches no file"),
     ] {
-        let seen = bailiwick(&fake, &format!("--org acme test {good} {file}"));
+        let seen = bailiwick(&fake, &format!("--org acme policy test {good} {file}"));
         assert!(seen.exit == Exit::Failed && seen.stderr.contains(cause), "{seen:?}");
     }
 }
@@ -54,13 +58,13 @@ fn a_run_fails_if_one_of_its_files_has_no_tests() {
 fn differences_have_their_own_exit_code_only_on_request() {
     let fake = Fake::acme();
     let (file, before) = (write(&fake, "policy.yaml", SUSPEND), fake.revision());
-    let diff = |arguments: &str| bailiwick(&fake, &format!("--org acme diff {arguments}"));
+    let diff = |arguments: &str| bailiwick(&fake, &format!("--org acme policy diff {arguments}"));
     assert_eq!(diff(&format!("--file {file}")).exit, Exit::Done);
     let drift = diff(&format!("--file {file} --exit-code --json"));
     assert_eq!((drift.exit, drift.field("changes_total")), (Exit::Differs, "1".to_owned()));
     assert_eq!(diff(&format!("{before} --exit-code")).exit, Exit::Done);
 
-    assert_eq!(bailiwick(&fake, &format!("--org acme apply {file}")).exit, Exit::Done);
+    assert_eq!(bailiwick(&fake, &format!("--org acme policy apply {file}")).exit, Exit::Done);
     assert_eq!(diff(&format!("--file {file} --exit-code")).exit, Exit::Done);
     assert_eq!(diff(&format!("{before} --exit-code")).exit, Exit::Differs);
     assert_eq!(diff(&before.to_string()).exit, Exit::Done);
@@ -72,7 +76,7 @@ fn differences_have_their_own_exit_code_only_on_request() {
 fn a_rejection_names_the_line_of_the_file() {
     let fake = Fake::acme();
     let file = write(&fake, "policy.yaml", "stores:\n  north-7:\n    zone: nowhere\n");
-    for verb in ["apply", "preview apply"] {
+    for verb in ["policy apply", "--dry-run policy apply"] {
         let seen = bailiwick(&fake, &format!("--org acme {verb} {file}"));
         let place = "policy.yaml: line 3 (`stores.north-7.zone`): zone `nowhere` not found";
         assert!(seen.exit == Exit::Failed && seen.stderr.contains(place), "{seen:?}");
@@ -85,29 +89,29 @@ fn another_organisations_export_needs_a_flag() {
     let text =
         bailiwick(&fake, "--org acme export org").stdout.replace("org acme at", "org beta at");
     let file = write(&fake, "beta.yaml", text);
-    let seen = bailiwick(&fake, &format!("--org acme apply {file}"));
+    let seen = bailiwick(&fake, &format!("--org acme policy apply {file}"));
     assert_eq!(seen.exit, Exit::Failed);
     for part in ["`beta`", "`acme`", "--from-other-org"] {
         assert!(seen.stderr.contains(part), "{seen:?}");
     }
-    let copy = bailiwick(&fake, &format!("--org acme apply {file} --from-other-org"));
+    let copy = bailiwick(&fake, &format!("--org acme policy apply {file} --from-other-org"));
     assert_eq!(copy.exit, Exit::Done, "{copy:?}");
 }
 
 #[test]
 fn every_kind_of_document_is_read_as_utf_16_and_refused_if_it_is_something_else() {
     let fake = Fake::acme();
-    let catalogue = bailiwick(&fake, "catalogue show").stdout;
+    let catalogue = bailiwick(&fake, "cluster catalogue show").stdout;
     let openapi =
         "---\n# Source: a.yaml\n---\nopenapi: 3.1.0\npaths:\n  /a:\n    get: {tags: [A]}\n---\n";
     let huge = write(&fake, "huge.yaml", "");
     let sparse = std::fs::File::options().write(true).open(&huge).expect("opened");
     sparse.set_len(3 << 30).expect("extended");
     for (command, text) in [
-        ("lint policy", SUSPEND),
-        ("--org acme preview apply", SUSPEND),
-        ("--org acme test", TESTS),
-        ("preview catalogue apply", catalogue.as_str()),
+        ("policy lint policy", SUSPEND),
+        ("--org acme --dry-run policy apply", SUSPEND),
+        ("--org acme policy test", TESTS),
+        ("--dry-run cluster catalogue apply", catalogue.as_str()),
         ("--org acme import openapi --dry-run", openapi),
     ] {
         let run = |content: Vec<u8>| {

@@ -37,13 +37,13 @@ const PAT: &str = "subject: user:pat, table: voucher, place: store:rye";
 
 fn shop() -> Fake {
     let fake = Fake::acme_at(ClusterVersion::V3);
-    done(&fake, &format!("apply {} --yes", file(&fake, "policy.yaml", POLICY)));
+    done(&fake, &format!("policy apply {} --yes", file(&fake, "policy.yaml", POLICY)));
     fake
 }
 
 /// The command line that runs one test.
 fn test_of(fake: &Fake, fields: &str) -> String {
-    format!("test {}", file(fake, "tests.yaml", &format!("tests: [{{{fields}}}]")))
+    format!("policy test {}", file(fake, "tests.yaml", &format!("tests: [{{{fields}}}]")))
 }
 
 #[test]
@@ -98,7 +98,7 @@ fn properties_are_judged_by_the_table_that_a_change_would_leave() {
     let fake = shop();
     let renamed = file(&fake, "renamed.yaml", &POLICY.replace("resource.value", "resource.total"));
     let test = format!("{PAT}, do: redeem, properties: {{resource.value: 40}}, expect: deny");
-    let seen = run(&fake, &format!("{} --if 'apply {renamed}'", test_of(&fake, &test)));
+    let seen = run(&fake, &format!("{} --if 'policy apply {renamed}'", test_of(&fake, &test)));
     assert_has(&seen.stdout, "no decision reads `resource.value`");
     assert_has(&seen.stdout, "1 broken by the change");
 }
@@ -125,7 +125,7 @@ fn a_fixed_time_applies_to_every_period() {
         assert_eq!(done(&fake, &test_of(&fake, &test)).stderr, "", "{test}");
     }
 
-    let question = "--subject user:tom --table voucher --do count --place store:rye --time";
+    let question = "user:tom voucher/count --place store:rye --time";
     for verb in ["check", "explain"] {
         done(&fake, &format!("{verb} {question} 2080-08-31T12:00:00Z"));
         let later = run(&fake, &format!("{verb} {question} 2080-09-01T12:00:00Z"));
@@ -138,8 +138,8 @@ fn break_glass_access_has_ended_at_a_later_time() {
     let fake = Fake::acme();
     let call = "subject: till:north-7/t1, action: POST, resource: /v2/customers";
     let closed = file(&fake, "closed.yaml", "access-groups: {closed: {name: Closed}}");
-    done(&fake, &format!("apply {closed} --yes"));
-    done(&fake, "break-glass north-7 --group Closed --for 1h --reason drill --yes");
+    done(&fake, &format!("policy apply {closed} --yes"));
+    done(&fake, "access-group break-glass north-7 --group Closed --for 1h --reason drill --yes");
     let now = done(&fake, &test_of(&fake, &format!("{call}, expect: deny")));
     assert_has(&now.stderr, "reads the real clock");
     done(&fake, &test_of(&fake, &format!("{call}, time: 2080-01-01T00:00:00Z, expect: permit")));

@@ -29,7 +29,7 @@ fn checked() -> Fake {
 /// The id of the only proposal that waits.
 #[track_caller]
 fn waiting(fake: &Fake) -> String {
-    let seen = bailiwick(fake, "--org acme proposals --json");
+    let seen = bailiwick(fake, "--org acme proposal list --json");
     let items = seen.json()["items"].as_array().cloned().unwrap_or_default();
     assert_eq!(items.len(), 1, "{}", seen.stdout);
     items[0]["id"].as_str().expect("an id").to_owned()
@@ -72,25 +72,28 @@ fn a_unique_prefix_names_a_proposal() {
 #[test]
 fn a_refused_change_can_be_proposed_with_the_same_request_id() {
     let fake = checked();
-    let line = "default clear --request-id 01HF7YAT00ABCDEFGHJKMNPQRS";
+    let line = "access-group default clear --request-id 01HF7YAT00ABCDEFGHJKMNPQRS";
     assert_eq!(bailiwick(&fake, line).exit, Exit::Failed);
-    let proposed = bailiwick(&fake, &format!("propose {line}"));
+    let proposed = bailiwick(&fake, &format!("--propose {line}"));
     assert_eq!(proposed.exit, Exit::Done, "{}", proposed.stderr);
 }
 
 #[test]
 fn a_change_is_refused_with_its_remedy_proposed_shown_and_approved() {
     let fake = checked();
-    let direct = bailiwick(&fake, "allocate --group Instore north-7");
+    let direct = bailiwick(&fake, "store allocate --group Instore north-7");
     assert_eq!(direct.exit, Exit::Failed);
     assert!(
         direct.stderr.contains("approval_required") && direct.stderr.contains("add --propose"),
         "{}",
         direct.stderr
     );
-    refused(&bailiwick(&fake, "allocate --group Instore north-7 --json"), "approval_required");
+    refused(
+        &bailiwick(&fake, "store allocate --group Instore north-7 --json"),
+        "approval_required",
+    );
 
-    let dry = bailiwick(&fake, "propose --dry-run allocate --group Instore north-7");
+    let dry = bailiwick(&fake, "--propose --dry-run store allocate --group Instore north-7");
     assert!(
         dry.exit == Exit::Done
             && dry.stdout.contains("store:north-7")
@@ -101,8 +104,10 @@ fn a_change_is_refused_with_its_remedy_proposed_shown_and_approved() {
     let none = bailiwick(&fake, "proposal list");
     assert_eq!((none.exit, none.stderr.as_str()), (Exit::Done, "no results\n"));
 
-    let proposed =
-        bailiwick(&fake, "propose --for 2d allocate --group Instore north-7 --reason spring_pilot");
+    let proposed = bailiwick(
+        &fake,
+        "--propose-for 2d store allocate --group Instore north-7 --reason spring_pilot",
+    );
     let id = waiting(&fake);
     assert_eq!(proposed.exit, Exit::Done, "{}", proposed.stderr);
     assert!(
@@ -191,7 +196,7 @@ fn the_first_approver_of_a_request_sees_what_it_grants() {
         done(&fake, line);
     }
     let fake = as_(fake, "kim-key");
-    done(&fake, "propose user sets add kim Care --place store:north-7 --until 3d");
+    done(&fake, "--propose user sets add kim Care --place store:north-7 --until 3d");
 
     let fake = as_(fake, "bob-key");
     let id = waiting(&fake);
@@ -207,7 +212,7 @@ fn the_first_approver_of_a_request_sees_what_it_grants() {
 #[test]
 fn a_proposal_is_declined_for_a_reason_or_withdrawn_by_its_maker() {
     let fake = checked();
-    assert_eq!(bailiwick(&fake, "propose default set Instore").exit, Exit::Done);
+    assert_eq!(bailiwick(&fake, "--propose access-group default set Instore").exit, Exit::Done);
     let id = waiting(&fake);
     let fake = as_(fake, "bob-key");
     refused(&bailiwick(&fake, &format!("proposal decline {id} --json")), "reason_required");
@@ -215,7 +220,7 @@ fn a_proposal_is_declined_for_a_reason_or_withdrawn_by_its_maker() {
     let declined = bailiwick(&fake, &format!("proposal decline {id} --reason not_now"));
     assert_eq!(declined.exit, Exit::Done, "{}", declined.stderr);
     let fake = as_(fake, "ada-key");
-    assert_eq!(bailiwick(&fake, "propose default set Instore").exit, Exit::Done);
+    assert_eq!(bailiwick(&fake, "--propose access-group default set Instore").exit, Exit::Done);
     let id = waiting(&fake);
     assert_eq!(bailiwick(&fake, &format!("proposal withdraw {id}")).exit, Exit::Done);
     assert_eq!(bailiwick(&fake, "proposal list").stderr, "no results\n");
@@ -232,17 +237,19 @@ fn what_changes_nothing_of_an_org_is_not_proposed() {
         "org settings",
         "cluster add 4 --peer 10.0.0.4:1 --client 10.0.0.4:2",
         "user list",
-        "approve 01HF7YAT00ABCDEFGHJKMNPQRS",
+        "proposal approve 01HF7YAT00ABCDEFGHJKMNPQRS",
     ] {
-        let seen = bailiwick(&fake, &format!("propose {line}"));
+        let seen = bailiwick(&fake, &format!("--propose {line}"));
         assert_eq!(seen.exit, Exit::Usage, "{line}: {}{}", seen.stdout, seen.stderr);
     }
     assert!(fake.members.borrow().is_empty());
-    let read_only = bailiwick(&fake, "--read-only propose default clear");
-    assert!(read_only.exit != Exit::Done && bailiwick(&fake, "proposals").stderr == "no results\n");
+    let read_only = bailiwick(&fake, "--read-only --propose access-group default clear");
+    assert!(
+        read_only.exit != Exit::Done && bailiwick(&fake, "proposal list").stderr == "no results\n"
+    );
     // Suspending needs no approval, and a change without effect makes no proposal.
-    assert_eq!(bailiwick(&fake, "suspend store north-7").exit, Exit::Done);
-    let same = bailiwick(&fake, "propose default set POS --json");
+    assert_eq!(bailiwick(&fake, "store suspend north-7").exit, Exit::Done);
+    let same = bailiwick(&fake, "--propose access-group default set POS --json");
     assert_eq!(
         (same.exit, same.field("changed"), same.field("proposals")),
         (Exit::Done, "false".to_owned(), "[]".to_owned())
@@ -252,36 +259,39 @@ fn what_changes_nothing_of_an_org_is_not_proposed() {
 #[test]
 fn secrets_undo_and_files_are_proposed_as_well() {
     let fake = checked();
-    let made = bailiwick(&fake, "propose credential create enforcement-point gate --json");
+    let made = bailiwick(&fake, "--propose credential create enforcement-point gate --json");
     assert_eq!(made.exit, Exit::Done, "{}", made.stderr);
     let id = made.json()["proposals"][0].as_str().expect("an id").to_owned();
     assert!(made.field("token").starts_with("bw_"), "{}", made.stdout);
     let shown = bailiwick(&fake, &format!("proposal show {id} --json"));
     assert!(!shown.stdout.contains(&made.field("token")));
     let fake = as_(fake, "bob-key");
-    assert_eq!(bailiwick(&fake, &format!("approve {id}")).exit, Exit::Done);
-    assert_eq!(bailiwick(&fake, "propose allocate --group Admin east-1").exit, Exit::Done);
+    assert_eq!(bailiwick(&fake, &format!("proposal approve {id}")).exit, Exit::Done);
+    assert_eq!(bailiwick(&fake, "--propose store allocate --group Admin east-1").exit, Exit::Done);
     let id = waiting(&fake);
     let fake = as_(fake, "ada-key");
-    assert_eq!(bailiwick(&fake, &format!("approve {id}")).exit, Exit::Done);
+    assert_eq!(bailiwick(&fake, &format!("proposal approve {id}")).exit, Exit::Done);
     let revision = fake.state.borrow().revision;
     refused(&bailiwick(&fake, &format!("undo {revision} --json")), "approval_required");
-    assert_eq!(bailiwick(&fake, &format!("propose undo {revision}")).exit, Exit::Done);
+    assert_eq!(bailiwick(&fake, &format!("--propose undo {revision}")).exit, Exit::Done);
     let id = waiting(&fake);
     let fake = as_(fake, "bob-key");
-    assert_eq!(bailiwick(&fake, &format!("approve {id}")).exit, Exit::Done);
+    assert_eq!(bailiwick(&fake, &format!("proposal approve {id}")).exit, Exit::Done);
     assert_eq!(group_of(&fake, "east-1"), None);
 
     let path = fake.jobs.path().join("zones.csv");
     std::fs::write(&path, "code,name\nwest,West\n").expect("written");
-    let imported = bailiwick(&fake, &format!("propose import zones {}", path.display()));
+    let imported = bailiwick(&fake, &format!("--propose import zones {}", path.display()));
     assert!(
         imported.exit == Exit::Done && imported.stderr.contains("bailiwick proposal list"),
         "{}",
         imported.stderr
     );
     let id = waiting(&fake);
-    assert_eq!(bailiwick(&as_(fake, "ada-key"), &format!("approve {id}")).exit, Exit::Done);
+    assert_eq!(
+        bailiwick(&as_(fake, "ada-key"), &format!("proposal approve {id}")).exit,
+        Exit::Done
+    );
 }
 
 #[test]
@@ -294,7 +304,10 @@ fn a_change_of_several_parts_is_proposed_unless_one_needs_another() {
             .expect("written");
         bailiwick(
             &fake,
-            &format!("propose apply {} --request-id 01HF7YAT00ABCDEFGHJKMNPQRS", path.display()),
+            &format!(
+                "--propose policy apply {} --request-id 01HF7YAT00ABCDEFGHJKMNPQRS",
+                path.display()
+            ),
         )
     };
     let needs = propose(", zone: z0");
@@ -303,7 +316,7 @@ fn a_change_of_several_parts_is_proposed_unless_one_needs_another() {
         "{}",
         needs.stderr
     );
-    assert_eq!(bailiwick(&fake, "proposals").stderr, "no results\n");
+    assert_eq!(bailiwick(&fake, "proposal list").stderr, "no results\n");
     let proposed = propose("");
     assert!(
         proposed.exit == Exit::Done && proposed.stderr.contains("approve them in this order"),
@@ -338,22 +351,23 @@ fn approval_is_a_switch_of_the_org() {
     let fake = checked();
     assert_eq!(bailiwick(&fake, "org settings --json").field("approval"), "required");
     refused(&bailiwick(&fake, "org settings --approval off --json"), "approval_required");
-    let proposed = bailiwick(&fake, "propose org settings --approval off");
+    let proposed = bailiwick(&fake, "--propose org settings --approval off");
     assert_eq!(proposed.exit, Exit::Done, "{}", proposed.stderr);
     let id = waiting(&fake);
     let fake = as_(fake, "bob-key");
-    assert_eq!(bailiwick(&fake, &format!("approve {id}")).exit, Exit::Done);
-    assert_eq!(bailiwick(&fake, "default set Instore").exit, Exit::Done);
+    assert_eq!(bailiwick(&fake, &format!("proposal approve {id}")).exit, Exit::Done);
+    assert_eq!(bailiwick(&fake, "access-group default set Instore").exit, Exit::Done);
 }
 
 #[test]
 fn approving_tells_the_impact_asks_for_a_large_loss_and_holds_to_what_was_told() {
     let fake = checked();
-    assert_eq!(bailiwick(&fake, "propose default clear").exit, Exit::Done);
+    assert_eq!(bailiwick(&fake, "--propose access-group default clear").exit, Exit::Done);
     let id = waiting(&fake);
     let own = bailiwick(&fake, &format!("proposal show {id} --json")).field("digest");
     let fake = as_(fake, "bob-key");
-    let no = super::bailiwick_typing(&fake, &format!("approve {id}"), || Ok("no\n".to_owned()));
+    let no =
+        super::bailiwick_typing(&fake, &format!("proposal approve {id}"), || Ok("no\n".to_owned()));
     assert!(
         no.exit == Exit::Failed
             && no.stderr.contains("3 stores and 1 till: POS → no group")
@@ -363,7 +377,7 @@ fn approving_tells_the_impact_asks_for_a_large_loss_and_holds_to_what_was_told()
     );
     let shown = bailiwick(&fake, &format!("proposal show {id} --json")).field("digest");
     assert_eq!(shown, own, "whoever proposes can say what is to be approved");
-    let approved = bailiwick(&fake, &format!("approve {id}"));
+    let approved = bailiwick(&fake, &format!("proposal approve {id}"));
     assert!(
         approved.exit == Exit::Done && approved.stderr.contains("impact:"),
         "{}",
@@ -402,9 +416,9 @@ fn a_suspension_that_voids_a_proposal_does_not_settle_it() {
     let fake = checked();
     fake.state.borrow_mut().cluster_version = bailiwick_policy::version::ClusterVersion::V3;
     let done = |fake: &Fake, line: &str| super::done(fake, &format!("--org acme {line}"));
-    done(&fake, "propose default set Admin");
+    done(&fake, "--propose access-group default set Admin");
     let fake = as_(fake, "bob-key");
-    let revision = done(&fake, "suspend user ada --json").field("revision");
+    let revision = done(&fake, "user suspend ada --json").field("revision");
     let entry = done(&fake, &format!("audit show {revision} --json")).json();
     assert!(entry["proposed"].is_null() && entry.to_string().contains("proposal"), "{entry}");
 }

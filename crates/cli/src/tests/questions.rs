@@ -7,109 +7,51 @@ use super::{Exit, bailiwick};
 use crate::api::CallError;
 use crate::testing::Fake;
 
-const PERMIT: &str = "--subject till:north-7/t1 --action post --resource /v2/customers";
+const PERMIT: &str = "till:north-7/t1 post /v2/customers";
 
 /// Every exit code, by an example.
 #[test]
 fn exit_codes() {
     let api = |code: &str| Some(CallError::Api(ApiError::new(code, "…")));
     let none = || Some(CallError::NoNode("no node answered in time".to_owned()));
-    let table: [(&str, Option<CallError>, Exit); 34] = [
-        (
-            "check --subject till:north-7/t1 --action POST --resource /v2/customers",
-            None,
-            Exit::Done,
-        ),
-        (
-            "check --subject till:north-7/t1 --action POST --resource endpoint:/v2/customers",
-            None,
-            Exit::Done,
-        ),
-        (
-            "check --subject till:north-9/t1 --action POST --resource /v2/customers",
-            None,
-            Exit::Denied,
-        ),
-        (
-            "check --subject till:north-7/t1 --action POST --resource /v2//customers",
-            None,
-            Exit::Denied,
-        ),
-        (
-            "explain --subject till:north-7/t1 --action GET --resource /v2/customers",
-            None,
-            Exit::Denied,
-        ),
-        ("check --subject user:ada --action POST --resource /v2/customers", None, Exit::Done),
-        ("check --subject user:bob --action POST --resource /v2/customers", None, Exit::Denied),
-        ("check --subject nobody:ada --action POST --resource /v2/customers", None, Exit::Usage),
-        ("check --subject user:ada --module Loyalty+/Basic", None, Exit::Usage),
-        (
-            "check --subject user:ada --module Loyalty+/Basic --do view --place org",
-            None,
-            Exit::Done,
-        ),
-        (
-            "check --subject user:ada --module Loyalty+/Basic --action view --place org",
-            None,
-            Exit::Done,
-        ),
-        ("check --subject user:ada --entity order --do approve", None, Exit::Usage),
+    let table: [(&str, Option<CallError>, Exit); 32] = [
+        ("check till:north-7/t1 POST /v2/customers", None, Exit::Done),
+        ("check till:north-9/t1 POST /v2/customers", None, Exit::Denied),
+        ("check till:north-7/t1 POST /v2//customers", None, Exit::Denied),
+        ("explain till:north-7/t1 GET /v2/customers", None, Exit::Denied),
+        ("check user:ada POST /v2/customers", None, Exit::Done),
+        ("check user:bob POST /v2/customers", None, Exit::Denied),
+        ("check nobody:ada POST /v2/customers", None, Exit::Usage),
+        ("check user:ada Loyalty+/Basic=", None, Exit::Usage),
+        ("check user:ada Loyalty+/Basic=view --place org", None, Exit::Done),
+        ("check user:ada approve entity:order", None, Exit::Usage),
         // A place or module that doesn't exist is an error, and no answer about the subject.
-        (
-            "check --subject user:ada --module Loyalty+/Basic --do view --place zone:nowhere",
-            None,
-            Exit::Failed,
-        ),
-        (
-            "check --subject user:ada --module Loyalty+/Basic --do view --place store:nowhere",
-            None,
-            Exit::Failed,
-        ),
-        ("explain --subject user:ada --module Nonsense/Nowhere --do view", None, Exit::Failed),
-        ("what-can --subject user:ada --place zone:nowhere", None, Exit::Failed),
-        ("who-can --module Loyalty+/Basic --do view --place zone:nowhere", None, Exit::Failed),
-        ("who-can --module Nonsense/Nowhere --do view", None, Exit::Failed),
-        ("check --subject till:north-7/t1 --action POST", None, Exit::Usage),
-        ("check --subject till:north-7/t1 --action POST --resource module:x", None, Exit::Usage),
-        (
-            "check --at yesterday --subject till:north-7/t1 --action POST --resource /x",
-            None,
-            Exit::Usage,
-        ),
-        (
-            "check --subject till:north-7/t1 --action POST --resource /x",
-            none(),
-            Exit::Indeterminate,
-        ),
-        (
-            "check --subject till:north-7/t1 --action POST --resource /x",
-            api(ApiError::BEHIND),
-            Exit::Indeterminate,
-        ),
-        (
-            "explain --subject till:north-7/t1 --action POST --resource /x",
-            api(ApiError::COMPACTED),
-            Exit::Indeterminate,
-        ),
-        (
-            "check --subject till:north-7/t1 --action POST --resource /x",
-            api(ApiError::FORBIDDEN),
-            Exit::Failed,
-        ),
+        ("check user:ada Loyalty+/Basic=view --place zone:nowhere", None, Exit::Failed),
+        ("check user:ada Loyalty+/Basic=view --place store:nowhere", None, Exit::Failed),
+        ("explain user:ada Nonsense/Nowhere=view", None, Exit::Failed),
+        ("what-can user:ada --place zone:nowhere", None, Exit::Failed),
+        ("who-can Loyalty+/Basic=view --place zone:nowhere", None, Exit::Failed),
+        ("who-can Nonsense/Nowhere=view", None, Exit::Failed),
+        ("check till:north-7/t1 POST /v2/customers more=1", None, Exit::Usage),
+        ("check till:north-7/t1 POST module:x", None, Exit::Usage),
+        ("check --at yesterday till:north-7/t1 POST /x", None, Exit::Usage),
+        ("check till:north-7/t1 POST /x", none(), Exit::Indeterminate),
+        ("check till:north-7/t1 POST /x", api(ApiError::BEHIND), Exit::Indeterminate),
+        ("explain till:north-7/t1 POST /x", api(ApiError::COMPACTED), Exit::Indeterminate),
+        ("check till:north-7/t1 POST /x", api(ApiError::FORBIDDEN), Exit::Failed),
         ("store list", None, Exit::Done),
         ("store show nowhere", None, Exit::Failed),
         ("store list", none(), Exit::Failed),
         ("--org nowhere store list", None, Exit::Failed),
         ("store frobnicate", None, Exit::Usage),
-        ("allocate --group POS", None, Exit::Usage),
-        ("allocate north-7", None, Exit::Usage),
-        ("preview store list", None, Exit::Usage),
+        ("store allocate --group POS", None, Exit::Usage),
+        ("store allocate north-7", None, Exit::Usage),
+        ("--dry-run store list", None, Exit::Usage),
         ("--help", None, Exit::Done),
     ];
     for (line, fault, exit) in table {
         let fake = Fake::acme();
-        fake.faults.borrow_mut().extend(fault);
+        fake.down.set(fault);
         let line =
             if line.contains("--org") { line.to_owned() } else { format!("--org acme {line}") };
         let seen = bailiwick(&fake, &line);
@@ -124,7 +66,9 @@ fn an_org_that_is_not_there_is_not_taken_for_an_empty_one() {
     std::fs::write(&file, "good").expect("written");
     let (stores, audit) =
         (format!("export stores {}", file.display()), format!("audit export {}", file.display()));
-    for line in [stores.as_str(), audit.as_str(), "audit list", "issuer list", "watch --count 0"] {
+    for line in
+        [stores.as_str(), audit.as_str(), "audit list", "org issuer list", "audit watch --count 0"]
+    {
         let seen = bailiwick(&fake, &format!("--org typo {line}"));
         assert!(
             seen.exit == Exit::Failed && seen.stderr.contains("`org:typo` not found"),
@@ -142,13 +86,10 @@ fn ag_34_check_prints_decision_code_reason_revision_and_staleness() {
     let revision = fake.state.borrow().revision;
     let expected = serde_json::json!({
         "decision": "permit", "code": 0, "reason": "permit_default_group", "obligations": [], "revision": revision,
-        "staleness_ms": 40,
+        "staleness_ms": 40, "subject": "till:north-7/t1",
     });
     assert_eq!((seen.exit, seen.json()), (Exit::Done, expected));
-    let denied = bailiwick(
-        &fake,
-        "check --subject store:west-1 --action POST --resource /v2/customers --json",
-    );
+    let denied = bailiwick(&fake, "check store:west-1 POST /v2/customers --json");
     assert_eq!(
         (denied.exit, denied.field("code"), denied.field("reason")),
         (Exit::Denied, "4000".to_owned(), "store_unknown".to_owned())
@@ -172,7 +113,7 @@ fn ag_35_what_cannot_be_told_is_4001_and_never_a_no() {
 fn explain_shows_the_chain_and_for_a_deny_the_nearest_miss() {
     let fake = Fake::acme();
     bailiwick(&fake, "access-group create Kiosk --grant Customer=R");
-    bailiwick(&fake, "allocate --group Kiosk north-7");
+    bailiwick(&fake, "store allocate --group Kiosk north-7");
     let seen = bailiwick(&fake, &format!("explain {PERMIT} --json"));
     assert_eq!((seen.exit, seen.field("reason")), (Exit::Denied, "needs_write".to_owned()));
     let value = seen.json();
@@ -219,9 +160,11 @@ fn lists_are_tables_or_json() {
 #[test]
 fn ag_8_a_resource_is_found_by_its_endpoints_and_lists_them() {
     let fake = Fake::acme();
-    assert!(bailiwick(&fake, "resource list v2/customers").stdout.contains("Customer"));
+    assert!(bailiwick(&fake, "endpoint resource list v2/customers").stdout.contains("Customer"));
     assert!(
-        bailiwick(&fake, "resource show Customer").stdout.contains("DELETE  /v2/customers/{id}")
+        bailiwick(&fake, "endpoint resource show Customer")
+            .stdout
+            .contains("DELETE  /v2/customers/{id}")
     );
 }
 
@@ -242,7 +185,7 @@ fn a_group_is_named_by_id_or_by_name() {
 #[test]
 fn ag_31_the_store_list_says_where_the_group_comes_from() {
     let fake = Fake::acme();
-    bailiwick(&fake, "allocate --group POS east-1");
+    bailiwick(&fake, "store allocate --group POS east-1");
     let seen = bailiwick(&fake, "export stores --group POS");
     assert_eq!(
         seen.stdout,
@@ -302,12 +245,12 @@ fn a_watch_goes_on_over_a_failover_and_prints_nothing_that_acts_on_a_terminal() 
         compacted: None,
     });
     fake.watch_replies.borrow_mut().extend(told);
-    let seen = bailiwick(&fake, "watch --from 20 --count 2");
+    let seen = bailiwick(&fake, "audit watch --from 20 --count 2");
     assert_eq!(
         seen.stdout,
         "21  ada\\u{1b}[2J  allocate  store:north-7 and 2 more\n22  ada\\u{1b}[2J  allocate  store:north-7 and 2 more\n"
     );
-    let json = bailiwick(&fake, "watch --from test.1.20 --count 1 --json");
+    let json = bailiwick(&fake, "audit watch --from test.1.20 --count 1 --json");
     assert_eq!(
         [json.field("revision"), json.field("command"), json.field("receipt")],
         ["21", "allocate", "test.1.21"]

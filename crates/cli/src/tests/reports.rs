@@ -241,9 +241,9 @@ fn what_an_export_of_the_audit_lacks_is_told() {
 #[test]
 fn an_entry_can_be_undone_once_and_shown_before() {
     let fake = Fake::acme();
-    done(&fake, "allocate --group Instore --zone north");
+    done(&fake, "store allocate --group Instore --zone north");
     let entry = fake.state.borrow().revision.0;
-    let preview = done(&fake, &format!("preview undo {entry}"));
+    let preview = done(&fake, &format!("--dry-run undo {entry}"));
     assert!(
         preview.stdout.contains("~ store:north-7")
             && preview.stdout.contains("group: Instore → none"),
@@ -263,8 +263,8 @@ fn an_entry_can_be_undone_once_and_shown_before() {
 fn a_difference_has_its_changes_and_its_impact() {
     let fake = Fake::acme();
     let before = fake.state.borrow().revision.0;
-    done(&fake, "default clear");
-    let seen = done(&fake, &format!("diff {before}"));
+    done(&fake, "access-group default clear");
+    let seen = done(&fake, &format!("policy diff {before}"));
     assert!(
         seen.stdout.starts_with(&format!(
             "revision {before} → {}: 1 object changed\n~ org:acme\n",
@@ -274,7 +274,7 @@ fn a_difference_has_its_changes_and_its_impact() {
         seen.stdout
     );
     assert!(seen.stdout.contains("1 till loses Read+Write on Customer (Data)"), "{}", seen.stdout);
-    let json = done(&fake, &format!("diff {before} {} --json", before + 1)).json();
+    let json = done(&fake, &format!("policy diff {before} {} --json", before + 1)).json();
     assert_eq!(json.pointer("/impact/tills"), Some(&1.into()));
 }
 
@@ -306,7 +306,7 @@ fn denials_name_who_was_silent_and_what_is_missing() {
         Ok(denied(3, false)),
         Ok(DeniesReply::default()),
     ]);
-    let seen = done(&fake, "denies --text x");
+    let seen = done(&fake, "audit denies --text x");
     assert!(
         seen.stdout.contains("needs_write (permitted in observe mode)")
             && !seen.stdout.contains('\u{1b}'),
@@ -319,12 +319,12 @@ fn denials_name_who_was_silent_and_what_is_missing() {
         "{}",
         seen.stderr
     );
-    let json = done(&fake, "denies --json").json();
+    let json = done(&fake, "audit denies --json").json();
     assert_eq!(
         (json.pointer("/rows/0/count"), json.pointer("/silent/0")),
         (Some(&3.into()), Some(&3.into()))
     );
-    assert!(done(&fake, "denies").stderr.starts_with("no denials\n"));
+    assert!(done(&fake, "audit denies").stderr.starts_with("no denials\n"));
 }
 
 #[test]
@@ -337,7 +337,7 @@ fn following_denials_prints_a_row_again_only_when_it_has_grown() {
         Ok(denied(5, false)),
         Err(end),
     ]);
-    let seen = bailiwick(&fake, "denies --follow --json");
+    let seen = bailiwick(&fake, "audit denies --follow --json");
     let counts: Vec<u64> = seen
         .stdout
         .lines()
@@ -357,7 +357,7 @@ fn following_denials_prints_nothing_again_when_a_silent_node_answers() {
         Ok(whole),
         Err(CallError::Refused("revoked".to_owned())),
     ]);
-    let seen = bailiwick(&fake, "denies --follow");
+    let seen = bailiwick(&fake, "audit denies --follow");
     assert_eq!(seen.stdout.lines().count(), 1, "{}", seen.stdout);
     assert!(
         seen.stderr.contains("no response from node 3")
@@ -386,7 +386,7 @@ fn following_denials_prints_no_row_again_that_had_no_room_for_a_while() {
         Ok(full(1)),
         Err(CallError::Refused("revoked".to_owned())),
     ]);
-    let seen = bailiwick(&fake, "denies --follow --limit 1");
+    let seen = bailiwick(&fake, "audit denies --follow --limit 1");
     assert_eq!(seen.stdout.lines().count(), 2, "{}", seen.stdout);
 }
 
@@ -402,7 +402,7 @@ fn following_denials_begins_with_as_many_as_its_limit_says() {
         Ok(reply),
         Err(CallError::Refused("revoked".to_owned())),
     ]);
-    let seen = bailiwick(&fake, "denies --follow --limit 1 --json");
+    let seen = bailiwick(&fake, "audit denies --follow --limit 1 --json");
     assert!(
         seen.stdout.matches("\"count\"").count() == 1 && !seen.stdout.contains("/v2/older"),
         "{}",
@@ -413,15 +413,15 @@ fn following_denials_begins_with_as_many_as_its_limit_says() {
 #[test]
 fn the_lint_of_an_org_counts_its_findings() {
     let fake = Fake::acme();
-    done(&fake, "resource create Gift_cards");
+    done(&fake, "endpoint resource create Gift_cards");
     done(&fake, "endpoint create GET /v2/loose");
-    let seen = done(&fake, "lint");
+    let seen = done(&fake, "policy lint");
     assert!(
         seen.stdout.contains("resource_empty") && seen.stdout.contains("endpoint_unmapped"),
         "{}",
         seen.stdout
     );
-    let json = done(&fake, "lint --json").json();
+    let json = done(&fake, "policy lint --json").json();
     assert_eq!(
         (json.pointer("/counts/resource_empty"), json.pointer("/counts/endpoint_unmapped")),
         (Some(&1.into()), Some(&1.into()))
@@ -453,7 +453,8 @@ fn published_sets_are_imported_and_their_names_that_lie_are_told() {
         .collect()
     };
     let expected = ["bulk-import", "desk-viewer", "engage-explore"];
-    let read = done(&fake, &format!("lint permission-sets {} --json", file.display())).json();
+    let read =
+        done(&fake, &format!("policy lint permission-sets {} --json", file.display())).json();
     assert_eq!(
         (read["rows"].clone(), read["headings"].clone(), read["sets"].clone()),
         (5.into(), 1.into(), 4.into())
@@ -462,11 +463,11 @@ fn published_sets_are_imported_and_their_names_that_lie_are_told() {
     assert_eq!(read["counts"]["module_unknown"], 1, "{read}");
 
     assert!(
-        lies(&done(&fake, "--org acme lint --json").json()).is_empty(),
+        lies(&done(&fake, "--org acme policy lint --json").json()).is_empty(),
         "the sets that come with it are honest"
     );
     let version = fake.state.borrow().platform.version;
-    done(&fake, &format!("catalogue import-sets {}", file.display()));
+    done(&fake, &format!("cluster catalogue import-sets {}", file.display()));
     let platform = fake.state.borrow().platform.clone();
     assert_eq!(platform.version, version + 1);
     let told = |id: &str| {
@@ -485,10 +486,10 @@ fn published_sets_are_imported_and_their_names_that_lie_are_told() {
         platform.module("Other/View metrics").is_some_and(|module| module.offered.is_empty()),
         "nothing of it is on offer"
     );
-    assert_eq!(lies(&done(&fake, "--org acme lint --json").json()), expected);
+    assert_eq!(lies(&done(&fake, "--org acme policy lint --json").json()), expected);
 
     std::fs::write(&file, "set\tmodule\tsubmodule\tactions\nA\tB\tC\tDance\n").expect("written");
-    let wrong = bailiwick(&fake, &format!("catalogue import-sets {}", file.display()));
+    let wrong = bailiwick(&fake, &format!("cluster catalogue import-sets {}", file.display()));
     assert!(
         wrong.exit == Exit::Failed && wrong.stderr.contains("2: actions: invalid action `Dance`"),
         "{}",
@@ -506,7 +507,7 @@ fn the_lint_of_a_file_names_lines_and_asks_nobody() {
         "e.tsv",
         "Method\tpath\tset\nGET\t/a/{x}\tPoint\nget\t/a/{y}/\tPoints\nPOST\t/b\t-\n\tno\t\n",
     );
-    let seen = done(&fake, &format!("lint endpoints {path} --map resource=set"));
+    let seen = done(&fake, &format!("policy lint endpoints {path} --map resource=set"));
     for told in [
         "endpoint_repeated_alike",
         "line 3",
@@ -518,15 +519,16 @@ fn the_lint_of_a_file_names_lines_and_asks_nobody() {
     ] {
         assert!(seen.stdout.contains(told), "{told}: {}", seen.stdout);
     }
-    let json = done(&fake, &format!("lint endpoints {path} --map resource=set --json")).json();
+    let json =
+        done(&fake, &format!("policy lint endpoints {path} --map resource=set --json")).json();
     assert_eq!(
         (json.pointer("/counts/endpoint_unmapped"), json.get("rows")),
         (Some(&1.into()), Some(&4.into()))
     );
     assert_eq!(fake.faults.borrow().len(), 1, "the cluster was not asked");
-    assert_eq!(bailiwick(&fake, "lint endpoints /nowhere.csv").exit, Exit::Failed);
+    assert_eq!(bailiwick(&fake, "policy lint endpoints /nowhere.csv").exit, Exit::Failed);
     let headless = file(&fake, "h.csv", "a,b\n1,2\n");
-    assert_eq!(bailiwick(&fake, &format!("lint endpoints {headless}")).exit, Exit::Failed);
+    assert_eq!(bailiwick(&fake, &format!("policy lint endpoints {headless}")).exit, Exit::Failed);
 }
 
 #[test]
@@ -538,7 +540,7 @@ fn a_group_is_suggested_from_a_log_printed_as_words_that_work_and_made() {
         "calls.csv",
         "method,path,count\nget,/v2/customers/1?full=1,3\nGET,/v2/customers/1,4\nPOST,/v2/nothing,2\n",
     );
-    let seen = done(&fake, &format!("suggest access-group --log {log}"));
+    let seen = done(&fake, &format!("access-group suggest --log {log}"));
     assert!(
         seen.stdout.contains("Customer (Data) Read") && seen.stdout.contains("permits 7 calls"),
         "{}",
@@ -546,7 +548,7 @@ fn a_group_is_suggested_from_a_log_printed_as_words_that_work_and_made() {
     );
     assert!(seen.stdout.contains("endpoint_unknown"), "{}", seen.stdout);
     let json =
-        done(&fake, &format!("suggest access-group --log {log} --name Kiosk --narrow --json"))
+        done(&fake, &format!("access-group suggest --log {log} --name Kiosk --narrow --json"))
             .json();
     assert_eq!(
         json.get("command").and_then(|c| c.as_str()),
@@ -554,21 +556,21 @@ fn a_group_is_suggested_from_a_log_printed_as_words_that_work_and_made() {
     );
 
     assert_eq!(
-        bailiwick(&fake, &format!("suggest access-group --log {log} --create")).exit,
+        bailiwick(&fake, &format!("access-group suggest --log {log} --create")).exit,
         Exit::Usage
     );
     let preview =
-        done(&fake, &format!("preview suggest access-group --log {log} --name Kiosk --create"));
+        done(&fake, &format!("--dry-run access-group suggest --log {log} --name Kiosk --create"));
     assert!(preview.stdout.contains("+ access-group:kiosk"), "{}", preview.stdout);
     let left = "warning: no access group can permit 1 distinct call in the log";
     assert!(preview.stderr.contains(left), "{}", preview.stderr);
     assert_eq!(bailiwick(&fake, "access-group show kiosk").exit, Exit::Failed);
-    let made = done(&fake, &format!("suggest access-group --log {log} --name Kiosk --create"));
+    let made = done(&fake, &format!("access-group suggest --log {log} --name Kiosk --create"));
     assert!(made.stderr.contains(left), "{}", made.stderr);
     assert!(done(&fake, "access-group show kiosk").stdout.contains("Customer (Data) Read"));
     let wrong = file(&fake, "wrong.csv", "method,path,count\nGET,/v2/x,many\n");
     assert!(
-        bailiwick(&fake, &format!("suggest access-group --log {wrong}"))
+        bailiwick(&fake, &format!("access-group suggest --log {wrong}"))
             .stderr
             .contains("wrong.csv:2: count")
     );
@@ -587,16 +589,10 @@ fn ag_6_cells_are_narrowed_shown_and_widened() {
             .stdout
             .contains("Customer (Data) Write only POST /v2/customers")
     );
-    let denied = bailiwick(
-        &fake,
-        "check --subject till:north-7/t1 --action DELETE --resource /v2/customers/1",
-    );
+    let denied = bailiwick(&fake, "check till:north-7/t1 DELETE /v2/customers/1");
     assert_eq!(denied.exit, Exit::Done, "POS still decides");
-    done(&fake, "allocate --group Kiosk north-7");
-    let denied = bailiwick(
-        &fake,
-        "check --subject till:north-7/t1 --action DELETE --resource /v2/customers/1 --json",
-    );
+    done(&fake, "store allocate --group Kiosk north-7");
+    let denied = bailiwick(&fake, "check till:north-7/t1 DELETE /v2/customers/1 --json");
     assert_eq!(
         (denied.exit, denied.field("reason")),
         (Exit::Denied, "endpoint_excluded".to_owned())
@@ -625,20 +621,20 @@ fn ag_6_cells_are_narrowed_shown_and_widened() {
 fn ag_27_a_group_is_deactivated_only_when_no_store_has_it() {
     let fake = Fake::acme();
     done(&fake, "access-group create Kiosk --grant Customer=R");
-    done(&fake, "allocate --group Kiosk north-7");
+    done(&fake, "store allocate --group Kiosk north-7");
     let refused = bailiwick(&fake, "access-group deactivate Kiosk --json");
     assert_eq!((refused.exit, refused.field("code")), (Exit::Failed, "group_allocated".to_owned()));
-    done(&fake, "allocate --clear north-7");
+    done(&fake, "store allocate --clear north-7");
     done(&fake, "access-group deactivate Kiosk");
-    assert_eq!(bailiwick(&fake, "allocate --group Kiosk north-7").exit, Exit::Failed);
+    assert_eq!(bailiwick(&fake, "store allocate --group Kiosk north-7").exit, Exit::Failed);
     done(&fake, "access-group reactivate Kiosk");
-    done(&fake, "allocate --group Kiosk north-7");
+    done(&fake, "store allocate --group Kiosk north-7");
 }
 
 #[test]
 fn ag_31_the_stores_of_a_group_say_where_they_have_it_from() {
     let fake = Fake::acme();
-    done(&fake, "allocate --group POS --observe north-7");
+    done(&fake, "store allocate --group POS --observe north-7");
     let seen = done(&fake, "access-group stores POS");
     assert_eq!(
         seen.stdout,
@@ -653,12 +649,12 @@ fn ag_31_the_stores_of_a_group_say_where_they_have_it_from() {
 fn ag_33_what_observes_is_said_wherever_it_is_shown() {
     let fake = Fake::acme();
     done(&fake, "access-group create Nothing --grant Customer:config=R");
-    done(&fake, "default set Nothing --observe");
-    assert!(done(&fake, "default show").stdout.contains("(observe mode"));
+    done(&fake, "access-group default set Nothing --observe");
+    assert!(done(&fake, "access-group default show").stdout.contains("(observe mode"));
     assert_eq!(done(&fake, "store show north-8 --json").field("observing"), "true");
     let listed = done(&fake, "store list").stdout;
     assert!(listed.lines().next().is_some_and(|head| head.contains("OBSERVING")), "{listed}");
-    let question = "--subject till:north-7/t1 --action POST --resource /v2/customers";
+    let question = "till:north-7/t1 POST /v2/customers";
     let seen = done(&fake, &format!("check {question}"));
     assert!(seen.stdout.contains("would deny: resource_none"), "{}", seen.stdout);
     assert_eq!(
@@ -672,11 +668,11 @@ fn ag_37_a_zone_is_suspended_by_one_command_and_closes_what_is_below() {
     let fake = Fake::acme();
     done(&fake, "zone create isles --name Islands --parent north");
     done(&fake, "store create isle-1 --name Lerwick --zone isles");
-    done(&fake, "suspend store north-8");
+    done(&fake, "store suspend north-8");
     fake.arrived.borrow_mut().clear();
-    let preview = done(&fake, "preview suspend zone north");
+    let preview = done(&fake, "--dry-run zone suspend north");
     assert!(preview.stdout.contains("1 change"), "{}", preview.stdout);
-    done(&fake, "suspend zone north --reason flooded");
+    done(&fake, "zone suspend north --reason flooded");
     assert_eq!(fake.ids().len(), 1, "one command");
     let suspended = || {
         done(&fake, "store list --suspended --json")
@@ -690,10 +686,10 @@ fn ag_37_a_zone_is_suspended_by_one_command_and_closes_what_is_below() {
     for closed in ["zone show north", "zone show isles", "till show north-7/t1"] {
         assert_eq!(done(&fake, &format!("{closed} --json")).field("active"), "false", "{closed}");
     }
-    done(&fake, "resume zone north");
+    done(&fake, "zone resume north");
     assert_eq!(suspended(), Some(1), "north-8 was suspended by itself");
-    done(&fake, "suspend concept quayside");
-    let none = bailiwick(&fake, "suspend zone west");
+    done(&fake, "concept suspend quayside");
+    let none = bailiwick(&fake, "zone suspend west");
     assert!(
         none.exit == Exit::Failed && none.stderr.contains("zone `west` not found"),
         "{}",
@@ -719,7 +715,7 @@ fn stores_and_tills_are_moved_and_removed() {
 #[test]
 fn ag_40_allocations_are_imported_row_by_row_or_not_at_all() {
     let fake = Fake::acme();
-    done(&fake, "allocate --group Instore north-8");
+    done(&fake, "store allocate --group Instore north-8");
     let good = file(&fake, "a.csv", "store,access_group\nnorth-7,Instore\nnorth-8,\n");
     let dry = done(&fake, &format!("import allocations {good} --dry-run"));
     assert!(

@@ -33,7 +33,7 @@ fn reviewing() -> Fake {
 #[test]
 fn a_review_is_decided_closed_and_exported() {
     let fake = reviewing();
-    let preview = done(&fake, "preview review revoke q4 bob/permission-set:Care");
+    let preview = done(&fake, "--dry-run review revoke q4 bob/permission-set:Care");
     assert!(preview.stdout.contains("~ user:bob"), "{preview:?}");
     done(&fake, "review revoke q4 bob --comment '=left, in May'");
     assert!(fake.org("acme").users["bob"].more().sets.is_empty());

@@ -22,8 +22,8 @@ fn listed(fake: &Fake) -> Vec<Value> {
 #[test]
 fn a_change_is_scheduled_shown_audited_and_cancelled() {
     let fake = acme();
-    let line = "schedule --when '31 December 24:00' --time-zone America/Chicago";
-    let preview = done(&fake, &format!("{line} --dry-run suspend store north-7"));
+    let line = "--when '31 December 24:00 America/Chicago'";
+    let preview = done(&fake, &format!("{line} --dry-run store suspend north-7"));
     assert!(preview.stdout.contains("~ store:north-7"), "{preview:?}");
     assert!(preview.stderr.contains("-01-01 00:00 America/Chicago ("), "{preview:?}");
     assert!(preview.stderr.contains("-01-01T06:00:00Z, in "), "{preview:?}");
@@ -54,7 +54,7 @@ fn a_change_is_scheduled_shown_audited_and_cancelled() {
 #[test]
 fn a_schedule_lists_the_ids_of_its_objects_in_every_status() {
     let fake = acme();
-    let made = done(&fake, "--json schedule --when 2h suspend store north-7").json();
+    let made = done(&fake, "--json --when 2h store suspend north-7").json();
     assert_eq!(listed(&fake)[0]["objects"], json!(["store:north-7"]));
 
     let id = &made["revision"];
@@ -70,7 +70,7 @@ fn a_duration_in_the_command_counts_from_the_due_time() {
     done(&fake, "user create bob --place org");
     let due = NOW / 1_000 * 1_000 + 10 * DAY_MS;
     let assign = "user sets add bob Care --place org --until 5d";
-    let line = format!("--json schedule --when {} --dry-run {assign}", moment(Tick(due)));
+    let line = format!("--json --when {} --dry-run {assign}", moment(Tick(due)));
     let preview = done(&fake, &line).json();
     assert_eq!(preview["changes"][0]["after"]["sets"][0]["until"], moment(Tick(due + 5 * DAY_MS)));
 }
@@ -78,7 +78,7 @@ fn a_duration_in_the_command_counts_from_the_due_time() {
 #[test]
 fn a_retry_with_a_duration_schedules_once() {
     let fake = acme();
-    let line = "--json schedule --when 2h suspend store north-7";
+    let line = "--json --when 2h store suspend north-7";
     let first = done(&fake, line);
     let fake = fake.later(5_000);
     let retry = done(&fake, &format!("--request-id {} {line}", first.field("request_id")));
@@ -89,7 +89,7 @@ fn a_retry_with_a_duration_schedules_once() {
 #[test]
 fn a_proposal_wraps_the_schedule() {
     let fake = acme();
-    let made = done(&fake, "--json schedule --when 2d --propose suspend store north-7").json();
+    let made = done(&fake, "--json --when 2d --propose store suspend north-7").json();
     assert_eq!(made["schedules"], json!([]));
     let id = made["proposals"][0].as_str().unwrap();
     let shown = done(&fake, &format!("--json proposal show {id}")).json();
@@ -100,17 +100,17 @@ fn a_proposal_wraps_the_schedule() {
 #[test]
 fn a_cancellation_can_be_proposed() {
     let fake = acme();
-    let id = done(&fake, "--json schedule --when 2d suspend store north-7").field("revision");
+    let id = done(&fake, "--json --when 2d store suspend north-7").field("revision");
     done(&fake, &format!("schedule cancel {id} --propose"));
     assert_eq!(listed(&fake)[0]["status"], "pending");
-    assert!(done(&fake, "proposals").stdout.contains("schedule cancel"));
+    assert!(done(&fake, "proposal list").stdout.contains("schedule cancel"));
 }
 
 #[test]
 fn an_import_is_validated_and_scheduled() {
     let fake = acme();
     let file = fake.jobs.path().join("stores.csv");
-    let line = format!("schedule --when 2d import stores {}", file.display());
+    let line = format!("--when 2d import stores {}", file.display());
     std::fs::write(&file, "code,name,zone\nwest-1,Bude,west\n").unwrap();
     let invalid = run(&fake, &line);
     assert!(invalid.stderr.contains("stores.csv:2: zone"), "{invalid:?}");
@@ -128,12 +128,11 @@ fn what_cannot_be_scheduled_is_refused_before_anything_is_sent() {
         ("--when 2h cluster upgrade", "requires a command that changes"),
         ("--when 2h user invite ada", "creates a secret"),
         ("--when 2h org create new --name New --owner ann", "within an organisation"),
-        ("--when 2h list", "--when cannot be used"),
-        ("suspend store north-7", "--when is required"),
-        ("--when soon suspend store north-7", "--when: invalid time `soon`"),
-        ("--when 2h --time-zone CST suspend store north-7", "--time-zone: the abbreviation"),
+        ("--when 2h schedule list", "--when cannot be used"),
+        ("--when soon store suspend north-7", "--when: invalid time `soon`"),
+        ("--when '2099-01-01 08:00 CST' store suspend north-7", "--when: the abbreviation"),
     ] {
-        let seen = run(&fake, &format!("schedule {arguments}"));
+        let seen = run(&fake, arguments);
         assert!(seen.exit == Exit::Usage && seen.stderr.contains(cause), "{arguments}: {seen:?}");
     }
     assert!(fake.arrived.borrow().is_empty());

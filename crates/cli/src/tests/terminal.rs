@@ -22,16 +22,16 @@ fn done(fake: &Fake, line: &str) -> Seen {
 #[test]
 fn a_large_change_says_whom_it_hits_and_asks() {
     for (line, told) in [
-        ("suspend zone north", "2 stores and 2 tills"),
-        ("allocate --group Admin --zone north", "gain"),
-        ("allocate --group Admin north-7 north-8", "gain"),
-        ("default set Admin", "gain"),
-        ("default clear", "lose"),
+        ("zone suspend north", "2 stores and 2 tills"),
+        ("store allocate --group Admin --zone north", "gain"),
+        ("store allocate --group Admin north-7 north-8", "gain"),
+        ("access-group default set Admin", "gain"),
+        ("access-group default clear", "lose"),
     ] {
         let fake = Fake::acme();
         for line in [
             "till create north-8/t1",
-            "resource create Staff",
+            "endpoint resource create Staff",
             "endpoint create GET /v2/staff --resource Staff",
         ] {
             done(&fake, line);
@@ -78,9 +78,10 @@ fn a_confirmation_says_if_an_undo_cannot_restore_the_access() {
     for (users, is_warned) in [("", false), ("users: {ada: {}}", true)] {
         let policy = format!("zones: {{east: {{}}, north: {{suspended: true}}}}\n{users}");
         std::fs::write(&file, policy).expect("written");
-        let seen = bailiwick_typing(&fake, &format!("apply --prune {}", file.display()), || {
-            Ok("no".into())
-        });
+        let seen =
+            bailiwick_typing(&fake, &format!("policy apply --prune {}", file.display()), || {
+                Ok("no".into())
+            });
         assert!(seen.stderr.contains("Type `yes`"), "{}", seen.stderr);
         assert_eq!(seen.stderr.contains("an undo cannot restore"), is_warned, "{}", seen.stderr);
     }
@@ -124,7 +125,7 @@ fn a_question_that_nobody_sees_demands_yes() {
     let fake = Fake::acme();
     done(&fake, "till create north-8/t1");
     let revision = fake.revision();
-    let seen = bailiwick_typing(&fake, "suspend zone north", reader(false));
+    let seen = bailiwick_typing(&fake, "zone suspend north", reader(false));
     assert!(
         seen.exit == Exit::Usage
             && seen.stderr.contains("pass --yes")
@@ -132,7 +133,7 @@ fn a_question_that_nobody_sees_demands_yes() {
         "{}",
         seen.stderr
     );
-    assert_eq!(bailiwick_typing(&fake, "suspend zone north --yes", reader(false)).exit, Exit::Done);
+    assert_eq!(bailiwick_typing(&fake, "zone suspend north --yes", reader(false)).exit, Exit::Done);
 }
 
 #[test]
@@ -162,8 +163,8 @@ fn a_job_of_continuous_integration_has_nobody_to_ask() {
 fn a_small_change_asks_nothing() {
     let fake = Fake::acme();
     for line in [
-        "suspend till north-7/t1",
-        "allocate --group Admin north-7",
+        "till suspend north-7/t1",
+        "store allocate --group Admin north-7",
         "store create west-1 --name West",
         "user create bob --place zone:north",
     ] {
@@ -204,7 +205,7 @@ fn the_audit_names_people_and_what_was_undone() {
         done(&fake, line);
     }
     let laptop = fake.acting_as("ada-laptop".parse().expect("an id"));
-    done(&laptop, "suspend store north-7");
+    done(&laptop, "store suspend north-7");
     let entry = laptop.state.borrow().revision;
     let phone = laptop.acting_as("ada-phone".parse().expect("an id"));
     done(&phone, &format!("undo {entry}"));
@@ -241,8 +242,8 @@ fn errors_lead_to_the_way_out() {
     for (line, remedy) in [
         ("user create mia", "--place zone:north"),
         ("user sets add ada Nope --place org", "`bailiwick permission-set list`"),
-        ("allocate --group POS nowhere", "`bailiwick store list TEXT`"),
-        ("suspend zone nowhere", "`bailiwick zone list`"),
+        ("store allocate --group POS nowhere", "`bailiwick store list TEXT`"),
+        ("zone suspend nowhere", "`bailiwick zone list`"),
         ("store show nowhere", "`bailiwick store list`"),
         ("user show nobody", "`bailiwick user list`"),
         ("credential show nothing", "`bailiwick credential list`"),
@@ -258,7 +259,7 @@ fn errors_lead_to_the_way_out() {
         let next = if words.starts_with("--") { format!("{line} {words}") } else { words };
         done(&fake, &next);
     }
-    done(&fake, "endpoint-privilege list");
+    done(&fake, "role endpoint-privilege list");
 }
 
 /// UM-23: the audit and the list show what became of the first code.
@@ -332,9 +333,7 @@ fn app_1_registering_without_roles_says_what_that_gives() {
     let fake = Fake::acme();
     let seen = done(&fake, "application register erp");
     let role = fake.state.borrow().platform.default_role.clone().expect("a default role");
-    for told in
-        [role.as_str(), "--role", "--no-roles", "can call", "what-can --subject application:erp"]
-    {
+    for told in [role.as_str(), "--role", "--no-roles", "can call", "what-can application:erp"] {
         assert!(seen.stderr.contains(told), "{told}: {}", seen.stderr);
     }
     done(&fake, "role create exporter --right endpoint.ccadmin.executeExport");
@@ -345,19 +344,19 @@ fn app_1_registering_without_roles_says_what_that_gives() {
 #[test]
 fn the_lint_gathers_findings_of_one_kind() {
     let fake = Fake::acme();
-    done(&fake, "entity create warranty");
+    done(&fake, "access-control entity create warranty");
     done(&fake, "endpoint create GET /v2/warranties --scopes warranty.warranty_read");
     for n in 0..20 {
         done(&fake, &format!("endpoint create GET /v2/things/{n} --resource Customer"));
     }
-    let seen = done(&fake, "lint").stdout;
+    let seen = done(&fake, "policy lint").stdout;
     assert_eq!(seen.matches("the endpoint requires no scope").count(), 1, "{seen}");
     assert!(seen.contains("and 19 more"), "{seen}");
     assert_eq!(
-        done(&fake, "lint --all").stdout.matches("the endpoint requires no scope").count(),
+        done(&fake, "policy lint --all").stdout.matches("the endpoint requires no scope").count(),
         22
     );
-    let json = done(&fake, "lint --json").json();
+    let json = done(&fake, "policy lint --json").json();
     assert_eq!(json.pointer("/counts/endpoint_scopeless"), Some(&22.into()));
     assert_eq!(
         json.pointer("/findings").and_then(Value::as_array).map(Vec::len),
@@ -382,7 +381,7 @@ fn the_revocation_of_a_follower_warns_beforehand_without_a_prompt() {
 #[test]
 fn another_warning_does_not_stop_a_script_that_inherits_a_terminal() {
     let fake = Fake::acme_at(ClusterVersion::V4);
-    let line = "hours set org --date 2001-12-24 --open 08:00-12:00";
+    let line = "store hours set org --date 2001-12-24 --open 08:00-12:00";
 
     let seen = bailiwick_typing(&fake, line, || Ok("no\n".to_owned()));
     assert!(seen.exit == Exit::Done && seen.stderr.contains("warning: "), "{}", seen.stderr);

@@ -24,7 +24,7 @@ fn used() -> Fake {
 #[test]
 fn every_page_is_read_and_what_was_never_used_says_so() {
     let fake = used();
-    let seen = done(&fake, "--org acme usage");
+    let seen = done(&fake, "--org acme audit usage");
     let has = |line: &str| {
         seen.stdout.lines().any(|row| row.split_whitespace().collect::<Vec<_>>().join(" ") == line)
     };
@@ -56,19 +56,19 @@ fn grants_of_one_object_and_those_that_nobody_used() {
         let rows = json["rows"].as_array().expect("rows").clone();
         rows.iter().map(|row| row["kind"].as_str().expect("a kind").to_owned()).collect::<Vec<_>>()
     };
-    assert_eq!(kinds("--org acme usage --of user:bob --json"), ["membership", "user"]);
-    assert!(kinds("--org acme usage --json").contains(&"default-group".to_owned()));
+    assert_eq!(kinds("--org acme audit usage --of user:bob --json"), ["membership", "user"]);
+    assert!(kinds("--org acme audit usage --json").contains(&"default-group".to_owned()));
     assert!(
-        !kinds("--org acme usage --unused --json").contains(&"default-group".to_owned()),
+        !kinds("--org acme audit usage --unused --json").contains(&"default-group".to_owned()),
         "used yesterday"
     );
     assert!(
-        kinds("--org acme usage --unused 0 --json").contains(&"default-group".to_owned()),
+        kinds("--org acme audit usage --unused 0 --json").contains(&"default-group".to_owned()),
         "not used today"
     );
-    let unused = done(&fake, "--org acme usage --unused --of user:bob").stdout;
+    let unused = done(&fake, "--org acme audit usage --unused --of user:bob").stdout;
     assert!(unused.contains("never (new)"), "he joined today: {unused}");
-    let json = done(&fake, "--org acme usage --limit 3 --json").json();
+    let json = done(&fake, "--org acme audit usage --limit 3 --json").json();
     assert_eq!(
         (json["rows"].as_array().map(Vec::len), json["more"].as_bool()),
         (Some(3), Some(true))
@@ -80,7 +80,7 @@ fn grants_of_one_object_and_those_that_nobody_used() {
 #[test]
 fn what_is_no_object_is_refused_by_name() {
     let fake = used();
-    let seen = bailiwick(&fake, "--org acme usage --of planet:mars");
+    let seen = bailiwick(&fake, "--org acme audit usage --of planet:mars");
     assert_eq!(seen.exit, Exit::Failed);
     assert!(
         seen.stderr
@@ -88,6 +88,8 @@ fn what_is_no_object_is_refused_by_name() {
         "{}",
         seen.stderr
     );
-    assert_eq!(bailiwick(&fake, "--org acme usage --unused soon").exit, Exit::Usage);
-    assert!(done(&fake, "--org acme usage --of user:nobody").stderr.starts_with("no results\n"));
+    assert_eq!(bailiwick(&fake, "--org acme audit usage --unused soon").exit, Exit::Usage);
+    assert!(
+        done(&fake, "--org acme audit usage --of user:nobody").stderr.starts_with("no results\n")
+    );
 }

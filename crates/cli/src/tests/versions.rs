@@ -72,7 +72,7 @@ fn a_dry_run_shows_the_builds_and_the_way_back() {
     let fake = upgradable();
     for line in [
         "cluster upgrade --dry-run",
-        "preview cluster upgrade",
+        "--dry-run cluster upgrade",
         "--read-only cluster upgrade --dry-run",
     ] {
         let text = done(&fake, line).stdout;
@@ -139,6 +139,6 @@ fn an_entry_without_changes_reads_well() {
     let list = done(&fake, "audit list").stdout;
     assert!(list.contains("cluster upgrade to version 5") && list.contains("rolled"), "{list}");
     assert!(done(&fake, "audit show 2").stdout.ends_with("changes   0\n"));
-    let event = done(&fake, "watch --from 1 --count 1").stdout;
+    let event = done(&fake, "audit watch --from 1 --count 1").stdout;
     assert_eq!(event, "2  operator  cluster upgrade to version 5  “rolled”\n");
 }

@@ -7,6 +7,7 @@ use super::{assert_has, file};
 use crate::api::CallError;
 use crate::exit::Exit;
 use crate::testing::Fake;
+use crate::{access_words, quoted};
 
 pub(super) fn shop() -> Fake {
     let fake = Fake::acme_at(ClusterVersion::V4);
@@ -15,9 +16,9 @@ pub(super) fn shop() -> Fake {
         "user-group create Cashiers",
         "user-group create Supervisors",
         "user-group members add Cashiers kit",
-        "rule set till-discount --group Cashiers --allow discount/apply \
+        "rule create till-discount --group Cashiers --allow discount/apply \
          --if 'resource.percent in 0..10'",
-        "rule set any-discount --group Supervisors --allow discount/apply",
+        "rule create any-discount --group Supervisors --allow discount/apply",
         "permission-set create Care --grant 'Member Care/Customer Profile=V'",
         "user sets add kit Care --place store:north-7",
     ] {
@@ -44,42 +45,51 @@ fn a_check_names_the_person_their_store_and_the_rule() {
 }
 
 #[test]
-fn words_and_flags_get_the_same_decision() {
+fn two_spellings_of_a_question_get_the_same_decision() {
     let fake = shop();
-    let kit = "--subject user:kit --place store:north-7";
-    let profile = format!("{kit} --module 'Member Care/Customer Profile' --do view");
-    for (words, flags) in [
-        ("kit@ACME.example 'Member Care/Customer Profile=V'", profile.as_str()),
-        ("'Kit Arden' view 'Member Care/Customer Profile'", &profile),
-        ("user:kit order.order_read", &format!("{kit} --scope order.order_read")),
+    let profile = "user:kit 'Member Care/Customer Profile=view' --place store:north-7";
+    for (short, full) in [
+        ("kit@ACME.example 'Member Care/Customer Profile=V'", profile),
+        ("'Kit Arden' view 'Member Care/Customer Profile'", profile),
+        ("kit order.order_read", "user:kit scope:order.order_read --place store:north-7"),
         (
             "kit discount/apply percent=5 place=north-8",
-            "--subject user:kit --table discount --do apply --property resource.percent=5 \
-             --place store:north-8",
+            "user:kit discount/apply resource.percent=5 --place store:north-8",
         ),
-        (
-            "north-7/t1 POST /v2/customers",
-            "--subject till:north-7/t1 --action POST --resource /v2/customers",
-        ),
-        (
-            "north-8 delete /v2/customers/4",
-            "--subject store:north-8 --action DELETE --resource /v2/customers/4",
-        ),
+        ("north-7/t1 POST /v2/customers", "till:north-7/t1 POST /v2/customers"),
+        ("north-8 delete /v2/customers/4", "store:north-8 DELETE /v2/customers/4"),
     ] {
-        let [one, other] = [words, flags].map(|it| run(&fake, &format!("check {it} --json")));
-        assert_eq!((one.exit, one.field("reason")), (other.exit, other.field("reason")), "{words}");
+        let [one, other] = [short, full].map(|it| run(&fake, &format!("check {it} --json")));
+        assert_eq!((one.exit, one.field("reason")), (other.exit, other.field("reason")), "{short}");
         assert!([Exit::Done, Exit::Denied].contains(&one.exit), "{one:?}");
     }
 
-    for (words, flags) in [
-        ("what-can kit --place north", "what-can --subject user:kit --place zone:north"),
-        ("policy compare kit ada", "compare user:kit user:ada"),
+    for (short, full) in [
+        ("what-can kit --place north", "what-can user:kit --place zone:north"),
+        ("policy compare kit ada", "policy compare user:kit user:ada"),
         (
             "who-can discount/apply percent=5 --place north-7",
-            "who-can --table discount --do apply --property resource.percent=5 --place store:north-7",
+            "who-can discount/apply resource.percent=5 --place store:north-7",
         ),
     ] {
-        assert_eq!(done(&fake, words).stdout, done(&fake, flags).stdout, "{words}");
+        assert_eq!(done(&fake, short).stdout, done(&fake, full).stdout, "{short}");
+    }
+}
+
+/// The console shows its requests as command lines, and exports `who-can` through one.
+#[test]
+fn the_words_of_a_request_ask_for_the_same_access() {
+    let fake = shop();
+    for (action, resource) in [
+        ("POST", "endpoint:/v2/customers"),
+        ("view", "module:Member Care/Customer Profile"),
+        ("use", "scope:order.order_read"),
+        ("read", "entity:order"),
+        ("apply", "action:discount/apply?resource.percent=5&time=2027-03-22T10:00:00Z"),
+    ] {
+        let words = quoted(access_words(action, resource));
+        let report = done(&fake, &format!("who-can {words} --json"));
+        assert_eq!(report.field("resource"), resource, "{words}");
     }
 }
 

@@ -8,7 +8,6 @@ use bailiwick_policy::plan::can_be_requested;
 use bailiwick_rpc::api::RejectionBody;
 
 use crate::context::Context;
-use crate::grammar::parsing::respelled;
 use crate::grammar::to_words::quoted;
 
 /// What a refused change can become.
@@ -74,7 +73,7 @@ pub(crate) fn advice(
     }
 
     // A flag after `--` would be taken for a value.
-    let mut words = respelled(&context.common.words.0);
+    let mut words = context.common.words.0.clone();
     let end = words.iter().position(|word| word == "--").unwrap_or(words.len());
     words.insert(end, "--propose".to_owned());
     Some(format!("to request the change, run: bailiwick {}", quoted(words)))

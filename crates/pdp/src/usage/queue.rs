@@ -11,8 +11,8 @@ use bailiwick_policy::permission::Action;
 use bailiwick_policy::state::State;
 use bailiwick_policy::usage::{self, Used};
 
-/// Maximum number of grant uses that await counting on a node. `usage` reports dropped uses as
-/// `missed`.
+/// Maximum number of grant uses that await counting on a node. `audit usage` reports dropped uses
+/// as `missed`.
 ///
 /// This many distinct permits are more than a node processes in a minute.
 // limits.md: node

@@ -206,7 +206,7 @@ pub(crate) fn warn_of_violations(
                 let names = list_items(&subjects);
                 let warning = format!(
                     "exclusion `{id}` is already violated by {names}: they keep their access until \
-                     you take it away, and `lint` lists them"
+                     you take it away, and the lint report lists them"
                 );
                 warnings.push(warning.into());
             }

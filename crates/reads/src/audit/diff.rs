@@ -22,11 +22,11 @@ use crate::{Context, Read, abridge};
 
 /// The changes that a reply lists. Further ones are only counted.
 const DIFF_CHANGES: usize = 200;
-/// Maximum number of audit log entries between the two revisions of a `diff`. Large entries count
-/// more than once.
+/// Maximum number of audit log entries between the two revisions of a `policy diff`. Large entries
+/// count more than once.
 // limits.md: requests
 const DIFF_ENTRIES_MAX: u64 = 100_000;
-/// Maximum number of changed objects in a `diff`.
+/// Maximum number of changed objects in a `policy diff`.
 ///
 /// Each takes about two kilobytes during the comparison.
 // limits.md: requests

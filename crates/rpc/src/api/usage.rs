@@ -3,7 +3,7 @@
 use bailiwick_model::ids::{OrgCode, Revision, Tick};
 use serde::{Deserialize, Serialize};
 
-/// Maximum number of rows in one page of `usage`.
+/// Maximum number of rows in one page of `audit usage`.
 // limits.md: requests
 pub const USAGE_PAGE_MAX: usize = 1_000;
 /// The default number of days after which a grant counts as unused.

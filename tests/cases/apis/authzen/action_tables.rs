@@ -199,7 +199,7 @@ async fn changes(deployment: &Deployment, client: &Authzen) {
     let write = request("alice", bare("write"), archived());
     let before = client.post("evaluation", &[], &write).await.header("x-bailiwick-revision");
     deployment.shell.output(
-        "operator --org acme entity actions clear record
+        "operator --org acme access-control entity actions clear record
         operator --org acme user edit carol --external-id Eve@acme.example
         operator --org acme user edit bob --email eve@acme.example
         operator org create rival --name Rival --owner ada

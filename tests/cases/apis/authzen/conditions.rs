@@ -19,7 +19,7 @@ async fn every_api_applies_the_same_conditions() {
     let progress = Progress::begin();
     let deployment = Deployment::start(&format!(
         "operator org create shop --name Shop --owner owner
-         operator --org shop apply '{}' --yes
+         operator --org shop policy apply '{}' --yes
          operator --org shop credential create enforcement-point till --token-out till.key
          operator --org shop credential create user owner --user owner --token-out owner.key",
         tidy::root().join("tests/data/refund-table.yaml").display()
@@ -75,8 +75,8 @@ async fn checks_agree(deployment: &Deployment, authorizer: &Authorizer) {
         let rest = send(deployment, "till", "POST /v1/orgs/shop/check", &body).await;
 
         let cli = deployment.shell.output(&format!(
-            "operator --org shop check --json --subject user:manager --table payback --do view \
-             --place store:dover --created-by cashier --property 'resource.amount={amount}' || true"
+            "operator --org shop check --json user:manager payback/view \
+             --place store:dover --created-by cashier 'resource.amount={amount}' || true"
         ));
 
         let value =
@@ -98,7 +98,7 @@ async fn checks_agree(deployment: &Deployment, authorizer: &Authorizer) {
 }
 
 fn denials_name_the_test_but_not_the_value(deployment: &Deployment) {
-    let denials = deployment.shell.output("operator --org shop denies --json");
+    let denials = deployment.shell.output("operator --org shop audit denies --json");
     assert!(
         denials.contains("action:payback/view#resource.amount <= 500")
             && !denials.contains("500.0"),
@@ -109,7 +109,7 @@ fn denials_name_the_test_but_not_the_value(deployment: &Deployment) {
         "{denials}"
     );
 
-    let explained = deployment.shell.output("operator --org shop denies --explain");
+    let explained = deployment.shell.output("operator --org shop audit denies --explain");
     assert!(explained.contains("failed the test `resource.amount <= 500`"), "{explained}");
 }
 

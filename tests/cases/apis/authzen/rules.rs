@@ -20,7 +20,7 @@ async fn rules_answer_evaluations_searches_and_filters() {
     let progress = Progress::begin();
     let deployment = Deployment::start(&format!(
         "operator org create shop --name Shop --owner owner
-         operator --org shop apply '{}' --yes
+         operator --org shop policy apply '{}' --yes
          operator --org shop credential create user owner --user owner --token-out owner.key",
         tidy::root().join("tests/data/authzen/rules.yaml").display()
     ))
@@ -34,7 +34,7 @@ async fn rules_answer_evaluations_searches_and_filters() {
     let denial = ask("evaluation", &request("issue", &refund("deal", 51))).await;
     let detail = "rule `till` requires `resource.amount in 0..50`, but resource.amount is 51";
     assert_eq!(denial["context"], json!({"reason": "condition_failed", "detail": detail}));
-    let feed = deployment.shell.output("operator --org shop denies --json");
+    let feed = deployment.shell.output("operator --org shop audit denies --json");
     assert!(feed.contains("action:refund/issue#rule till: resource.amount in 0..50\""), "{feed}");
 
     progress.phase("searches find the action, borrowed staff and the stores");

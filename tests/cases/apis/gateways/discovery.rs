@@ -49,16 +49,16 @@ async fn keys_are_discovered_through_a_proxy_and_a_wrong_issuer_raises_an_alarm(
     seed::retailer(&node.caller, ORG, 2).await;
     let (key, _) = Gateway::credential(&node.caller, ORG).await;
     let run = |line: String| cli.expect(0, &Vec::from_iter(line.split(' ')));
-    run(format!("catalogue allow-host {PROXIED_HOST}"));
+    run(format!("cluster catalogue allow-host {PROXIED_HOST}"));
     let wrong = [
         ("alias", "is that of another issuer"),
         ("missing", "status 404"),
         ("moved", "not on an allowed host"),
     ];
     let rest = "--audience api --algorithm ES256 --till store,till";
-    run(format!("issuer set login --issuer {base} {rest}"));
+    run(format!("org issuer set login --issuer {base} {rest}"));
     for (name, _) in wrong {
-        run(format!("issuer set {name} --issuer {base}/{name} {rest}"));
+        run(format!("org issuer set {name} --issuer {base}/{name} {rest}"));
     }
 
     progress.phase("each wrong issuer raises an alarm before any token arrives");
@@ -103,7 +103,7 @@ async fn keys_are_discovered_through_a_proxy_and_a_wrong_issuer_raises_an_alarm(
 
     progress.phase("removing the wrong issuers clears the alarms");
     for (name, _) in wrong {
-        run(format!("issuer remove {name}"));
+        run(format!("org issuer remove {name}"));
     }
     assert_eq!(alarms().await, [""; 0]);
 }

@@ -12,7 +12,9 @@ use super::explain::question_here;
 use super::prelude::*;
 use super::records::styled::padded;
 use super::records::transfer;
-use crate::cli::args::{self, Compare, Destination, Export, Import, WhatCan};
+use crate::cli::args::{
+    self, Compare, Destination, Export, Import, ImportVerb, Jobs, PolicyVerb, WhatCan,
+};
 use crate::cli::exit::Exit;
 use crate::cli::import::Tried;
 use crate::cli::invocation::Parsed;
@@ -83,12 +85,12 @@ impl Output {
 
     fn title(&self, view: View) -> String {
         match self.command.as_ref().map(|command| &*command.subcommand) {
-            Some(Subcommand::Compare(Compare { first, second, .. })) => {
+            Some(Subcommand::Policy(PolicyVerb::Compare(Compare { first, second, .. }))) => {
                 format!("{first} compared with {second}")
             }
-            Some(Subcommand::WhatCan(
-                WhatCan { who: Some(subject), .. } | WhatCan { subject: Some(subject), .. },
-            )) => format!("What {subject} can do"),
+            Some(Subcommand::WhatCan(WhatCan { who: Some(subject), .. })) => {
+                format!("What {subject} can do")
+            }
             _ if self.words.is_empty() => view.title().to_owned(),
             _ => quoted(&self.words),
         }
@@ -171,13 +173,17 @@ fn draw_results(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
 }
 
 fn job_queries(model: &Model) -> Result<Vec<Query>, String> {
-    let jobs = Read::Answer(request(model, Subcommand::Jobs { this_cluster: true }));
+    let jobs = Read::Answer(request(
+        model,
+        Subcommand::Import(ImportVerb::Jobs(Jobs { this_cluster: true })),
+    ));
     Ok(vec![Query::read(STARTED_IMPORTS, jobs, Fresh::Every(STARTED_IMPORTS_EVERY_MS))])
 }
 
 fn job_command_line(model: &Model) -> Option<Vec<String>> {
     let words = &model.jobs.words;
-    let words = if words.is_empty() { vec!["jobs".to_owned()] } else { words.clone() };
+    let words =
+        if words.is_empty() { vec!["import".to_owned(), "jobs".to_owned()] } else { words.clone() };
     Some([of_org(model.org.as_ref(), &[]), words].concat())
 }
 
@@ -270,7 +276,7 @@ fn open_resume_form(model: &mut Model) {
     let lines = [(fields::IMPORT_CONTENT, "stores"), (IMPORT_ID, "")];
     let build = |[kind, job]: [FormEntry; 2]| {
         let args = import_args(&kind)?;
-        Ok(Subcommand::Import(Import { resume: Some(job.parse_required(str::parse)?), ..args }))
+        Ok(Subcommand::from(Import { resume: Some(job.parse_required(str::parse)?), ..args }))
     };
     Form::command("Resume an import", note, &["import"], lines, build).open(model);
 }
@@ -403,7 +409,7 @@ fn is_transfer(command: &Invocation) -> bool {
 pub fn run(model: &mut Model, mut command: Invocation, tried: Tried, effects: &mut Effects) {
     model.jobs = Output { is_running: true, ..command.clone().into() };
 
-    if let Subcommand::Import(args) = &mut *command.subcommand {
+    if let Subcommand::Import(ImportVerb::File(args)) = &mut *command.subcommand {
         if args.corrections.is_some() {
             super::import::on_started(model);
         }
@@ -476,14 +482,14 @@ fn subject_here(model: &Model) -> Option<String> {
 /// Asks what the subject under the cursor can do. Without one, opens a form that asks.
 pub fn what_can(model: &mut Model) {
     if let Some(subject) = subject_here(model) {
-        let args = WhatCan { subject: Some(subject.clone()), ..WhatCan::default() };
-        let words = ["what-can", "--subject", &subject];
+        let args = WhatCan { who: Some(subject.clone()), ..WhatCan::default() };
+        let words = ["what-can", &subject];
         return ask(model, Invocation::shown_as(Subcommand::WhatCan(args), &words));
     }
 
     let lines = [(fields::SUBJECT, ""), (fields::PLACE, "")];
     let build = |[subject, place]: [FormEntry; 2]| {
-        let args = WhatCan { subject: subject.text, place: place.text, ..WhatCan::default() };
+        let args = WhatCan { who: subject.text, place: place.text, ..WhatCan::default() };
         Ok(Subcommand::WhatCan(args))
     };
     Form::command("What can this subject do?", SUBJECTS_NOTE, &["what-can"], lines, build)
@@ -496,9 +502,10 @@ pub fn compare(model: &mut Model) {
     let build = |[first, second, place]: [FormEntry; 3]| {
         let first = first.required()?;
         let second = second.required()?;
-        Ok(Subcommand::Compare(Compare { first, second, place: place.text }))
+        Ok(Subcommand::Policy(PolicyVerb::Compare(Compare { first, second, place: place.text })))
     };
-    Form::command("Compare two subjects", SUBJECTS_NOTE, &["compare"], lines, build).open(model);
+    Form::command("Compare two subjects", SUBJECTS_NOTE, &["policy", "compare"], lines, build)
+        .open(model);
 }
 
 /// Opens the form for a typed command line. This is the only place where the console parses one.

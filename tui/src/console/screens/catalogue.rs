@@ -2,7 +2,7 @@
 
 use super::endpoints;
 use super::prelude::*;
-use crate::cli::args::{EntityVerb, ResourceVerb, ScopeVerb};
+use crate::cli::args::{ControlVerb, EndpointVerb, EntityVerb, ResourceVerb, ScopeVerb};
 use crate::console::built_ins;
 
 pub static RESOURCES: Screen = Screen {
@@ -63,7 +63,7 @@ fn new_resource(model: &mut Model) {
     create(model, note, lines, |[name, description]| {
         let name = name.required()?;
         let description = description.text.unwrap_or_default();
-        Ok(Subcommand::Resource(ResourceVerb::Create { name, description }))
+        Ok(Subcommand::Endpoint(EndpointVerb::Resource(ResourceVerb::Create { name, description })))
     });
 }
 
@@ -75,13 +75,20 @@ fn new_scope(model: &mut Model) {
     create(model, note, lines, |[name, description]| {
         let id = name.required()?;
         let description = description.text.unwrap_or_default();
-        Ok(Subcommand::Scope(ScopeVerb::Create { id, description, own: false }))
+        Ok(Subcommand::AccessControl(ControlVerb::Scope(ScopeVerb::Create {
+            id,
+            description,
+            own: false,
+        })))
     });
 }
 
 fn new_entity(model: &mut Model) {
     let note = "An entity adds four scopes, which are named after its ID.";
     create(model, note, [(fields::ID, ""), (fields::NAME, "")], |[id, name]| {
-        Ok(Subcommand::Entity(EntityVerb::Create { id: id.required()?, name: name.text }))
+        Ok(Subcommand::AccessControl(ControlVerb::Entity(EntityVerb::Create {
+            id: id.required()?,
+            name: name.text,
+        })))
     });
 }

@@ -115,7 +115,7 @@ fn copied(model: &Model) -> Option<String> {
 fn command_line(model: &Model) -> Option<Vec<String>> {
     let filter = parse_filter(model).ok()?;
 
-    let mut words = of_org(model.org.as_ref(), &["denies"]);
+    let mut words = of_org(model.org.as_ref(), &["audit", "denies"]);
     if let Some(observed) = filter.observed {
         words.push(if observed { "--observed" } else { "--denied" }.to_owned());
     }

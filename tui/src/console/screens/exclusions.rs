@@ -4,6 +4,7 @@ use bailiwick_admin::results::exclusions::{ExclusionList, ExclusionRecord};
 
 use super::prelude::*;
 use crate::cli::args::ExclusionVerb;
+use crate::cli::args::PolicyVerb;
 use crate::cli::attachments;
 use crate::console::{command_line, names};
 use crate::parse::parse_switch;
@@ -55,7 +56,7 @@ pub static SCREEN: Screen = Screen {
     },
     focus: |model| Focus::Rows(rows(model).len()),
     draw,
-    command_line: |model| Some(of_org(model.org.as_ref(), &["exclusion", "list"])),
+    command_line: |model| Some(of_org(model.org.as_ref(), &["policy", "exclusion", "list"])),
     ..BLANK
 };
 
@@ -115,21 +116,22 @@ fn open_form(model: &mut Model, edited: Option<ExclusionRecord>) {
         "Nobody can be given two of these. Those who have two keep them, and Lint lists them.";
 
     let build = |[id, sets, groups, roles, overlapping_only]: [FormEntry; 5]| {
-        Ok(Subcommand::Exclusion(ExclusionVerb::Set {
+        Ok(Subcommand::Policy(PolicyVerb::Exclusion(ExclusionVerb::Set {
             id: id.required()?,
             sets: sets.list(),
             groups: groups.list(),
             roles: roles.list(),
             overlapping_places_only: overlapping_only.parse(parse_switch)?.unwrap_or(false),
-        }))
+        })))
     };
-    Form::command(title, note, &["exclusion", "set"], lines, build).open(model);
+    Form::command(title, note, &["policy", "exclusion", "set"], lines, build).open(model);
 }
 
 fn remove(model: &mut Model) {
     let Some(ExclusionRecord { id, .. }) = current(model) else { return };
-    let subcommand = Subcommand::Exclusion(ExclusionVerb::Remove { id: id.clone() });
-    let command = Invocation::shown_as(subcommand, &["exclusion", "remove", &id]);
+    let subcommand =
+        Subcommand::Policy(PolicyVerb::Exclusion(ExclusionVerb::Remove { id: id.clone() }));
+    let command = Invocation::shown_as(subcommand, &["policy", "exclusion", "remove", &id]);
     command_line::ask(model, command, None, None);
 }
 

@@ -18,6 +18,7 @@ use bailiwick_rpc::api::{
 
 use super::prelude::*;
 use super::{denies, who_can};
+use crate::cli::access_words;
 use crate::console::effect::Effects;
 use crate::console::lookup::{self, Name};
 use crate::console::navigation::step;
@@ -378,8 +379,8 @@ fn command_line(model: &Model) -> Option<Vec<String>> {
     }
 
     let CheckRequest { subject, action, resource, context, .. } = &explain.question;
-    let words = ["explain", "--subject", subject, "--action", action, "--resource", resource];
-    let mut words = of_org(model.org.as_ref(), &words);
+    let mut words = of_org(model.org.as_ref(), &["explain", subject]);
+    words.extend(access_words(action, resource));
     words.extend(context.place.as_ref().map(|place| format!("--place={place}")));
     words.extend(explain.past_revision().map(|revision| format!("--at=at_exactly={revision}")));
 

@@ -46,7 +46,7 @@ pub static SCREEN: Screen = Screen {
     sideways: move_sideways,
     copied: |model| changes(model).first().map(|change| change.revision.to_string()),
     draw,
-    command_line: |model| Some(of_org(model.org.as_ref(), &["watch"])),
+    command_line: |model| Some(of_org(model.org.as_ref(), &["audit", "watch"])),
     ..BLANK
 };
 

@@ -10,7 +10,7 @@ use bailiwick_rpc::api::At;
 use super::answers::none_runs;
 use super::prelude::*;
 use super::records::transfer;
-use crate::cli::args::{Import, Missing, UserImportFlags};
+use crate::cli::args::{Import, ImportVerb, Missing, UserImportFlags};
 use crate::cli::exit::Exit;
 use crate::cli::import::trial::{Trial, Valid, Verdict};
 use crate::console::effect::Effects;
@@ -217,7 +217,7 @@ fn start(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String> 
 
     let reason = form.entry_for(fields::REASON).text;
     model.import = Wizard {
-        command: Some(Invocation::with_reason(reason, Subcommand::Import(new_args))),
+        command: Some(Invocation::with_reason(reason, new_args.into())),
         form: Some(Box::new(form.clone())),
         origin: if is_editing { model.import.origin } else { model.view },
         ..Wizard::default()
@@ -299,7 +299,7 @@ fn parse_user_flags(form: &Form, kind: ImportKind) -> Result<UserImportFlags, St
 
 fn args(model: &Model) -> Option<&Import> {
     match &*model.import.command.as_ref()?.subcommand {
-        Subcommand::Import(args) => Some(args),
+        Subcommand::Import(ImportVerb::File(args)) => Some(args),
         _ => None,
     }
 }
@@ -431,7 +431,7 @@ fn apply_choice(model: &mut Model) {
     let choice = choices(model).get(model.cursor(View::Import).at).copied();
 
     let subcommand = model.import.command.as_mut().map(|command| &mut *command.subcommand);
-    if let Some(Subcommand::Import(args)) = subcommand {
+    if let Some(Subcommand::Import(ImportVerb::File(args))) = subcommand {
         args.corrections.get_or_insert_default().extend(header.zip(choice));
     }
     stop_picking(model);
@@ -456,7 +456,7 @@ fn confirm(model: &mut Model, valid: &Valid) {
         return model.notify(Tone::Warn, why);
     }
 
-    *command.subcommand = Subcommand::Import(valid.args.clone());
+    *command.subcommand = valid.args.clone().into();
     let text = confirmation_lines(&model.theme, valid);
     let risk = if valid.tried.takes_access { Risk::Loss } else { Risk::Plain };
     Confirm::open_styled(model, text, risk, Act::Run(command, valid.tried.clone()));

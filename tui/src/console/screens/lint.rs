@@ -46,7 +46,7 @@ fn prose(model: &Model) -> Vec<TextLine> {
 }
 
 fn equivalent_command(model: &Model) -> Option<Vec<String>> {
-    let mut words = of_org(model.org.as_ref(), &["lint"]);
+    let mut words = of_org(model.org.as_ref(), &["policy", "lint"]);
     words.extend(built_ins::flag(model));
     Some(words)
 }

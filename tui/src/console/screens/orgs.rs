@@ -12,7 +12,7 @@ use crate::cli::args::{
 };
 use crate::parse::parse_switch;
 
-/// The default of `issuer set --leeway`.
+/// The default of `org issuer set --leeway`.
 const LEEWAY: Duration = Duration::from_secs(30);
 
 const CONTACT: FormField =
@@ -145,7 +145,10 @@ fn read_settings(model: &Model, item: &Item) -> Option<Read> {
 }
 
 fn read_issuers(model: &Model, item: &Item) -> Option<Read> {
-    tab_request(model, Invocation::in_org(item.key(), Subcommand::Issuer(IssuerVerb::List)))
+    tab_request(
+        model,
+        Invocation::in_org(item.key(), Subcommand::Org(OrgVerb::Issuer(IssuerVerb::List))),
+    )
 }
 
 fn can_enter(model: &Model) -> Result<(), &'static str> {
@@ -208,12 +211,15 @@ fn set_issuer(model: &mut Model) {
         SIGN_IN_SCOPE,
     ]
     .map(|field| (field, ""));
-    let words = ["issuer", "set", "--org", IT];
+    let words = ["org", "issuer", "set", "--org", IT];
 
     fill(model, "Trust an issuer", note, &words, lines, |org, entries| {
         let flags = parse_issuer(entries)?;
         validate_issuer(&flags)?;
-        Ok(Invocation::in_org(org, Subcommand::Issuer(IssuerVerb::Set(Box::new(flags)))))
+        Ok(Invocation::in_org(
+            org,
+            Subcommand::Org(OrgVerb::Issuer(IssuerVerb::Set(Box::new(flags)))),
+        ))
     });
 }
 
@@ -277,7 +283,17 @@ fn validate_issuer(flags: &IssuerFlags) -> Result<(), String> {
 fn remove_issuer(model: &mut Model) {
     let title = "Remove an issuer";
     let note = "Its tokens are no longer accepted.";
-    fill(model, title, note, &["issuer", "remove", "--org", IT], [(ISSUER_ID, "")], |org, [id]| {
-        Ok(Invocation::in_org(org, Subcommand::Issuer(IssuerVerb::Remove { id: id.required()? })))
-    });
+    fill(
+        model,
+        title,
+        note,
+        &["org", "issuer", "remove", "--org", IT],
+        [(ISSUER_ID, "")],
+        |org, [id]| {
+            Ok(Invocation::in_org(
+                org,
+                Subcommand::Org(OrgVerb::Issuer(IssuerVerb::Remove { id: id.required()? })),
+            ))
+        },
+    );
 }

@@ -27,6 +27,7 @@ use super::access_groups::default_group_marker;
 use super::bundles::is_predefined;
 use super::prelude::*;
 use super::rights;
+use crate::console::command_line::command_path;
 use crate::console::effect::Effects;
 use crate::console::filter::{split, status};
 use crate::console::links::Link;
@@ -540,5 +541,7 @@ fn equivalent_command(model: &Model) -> Option<Vec<String>> {
     }
 
     // A tab without a list command falls back to showing its record.
-    Some(of_org(model.org.as_ref(), &[noun, "show", &record(model)?.key()]))
+    let mut words = of_org(model.org.as_ref(), &command_path(noun, "show"));
+    words.push(record(model)?.key());
+    Some(words)
 }

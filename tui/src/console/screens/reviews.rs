@@ -180,7 +180,7 @@ fn close(model: &mut Model, _: &mut Effects) {
 }
 
 fn delete(model: &mut Model, _: &mut Effects) {
-    stage_verb(model, "delete", |id| ReviewVerb::Delete { id });
+    stage_verb(model, "remove", |id| ReviewVerb::Remove { id });
 }
 
 /// Stages a `review` subcommand for the current review. `word` is its name on the command line.

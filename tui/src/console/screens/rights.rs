@@ -115,7 +115,7 @@ pub fn focus(model: &Model) -> Focus {
 }
 
 pub fn equivalent_command(model: &Model) -> Option<Vec<String>> {
-    Some(of_org(model.org.as_ref(), &["what-can", "--subject", &shown_subject(model)?]))
+    Some(of_org(model.org.as_ref(), &["what-can", &shown_subject(model)?]))
 }
 
 /// Rebuilds the outline if the rights, the filter or the folds have changed.

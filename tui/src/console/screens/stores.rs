@@ -12,7 +12,7 @@ use super::labels;
 use super::marks::{self, MARK, MARK_ALL, MARKS_MAX, RANGE, UNMARK};
 use super::places::{edit_till, new_till};
 use super::prelude::*;
-use crate::cli::args::{BreakGlass, StoreFields, StoreVerb};
+use crate::cli::args::{BreakGlass, GroupVerb, StoreFields, StoreVerb};
 use crate::console::effect::Effects;
 use crate::console::filter::{self, STORE_COLUMNS, parse_stores, with_column};
 use crate::console::places;
@@ -435,11 +435,14 @@ fn break_glass(model: &mut Model) {
     };
     let lines = [(fields::ACCESS_GROUP, ""), (DURATION, "2h"), (fields::REASON, "")];
 
-    let words = ["break-glass", IT];
+    let words = ["access-group", "break-glass", IT];
     fill(model, "Break-glass", note, &words, lines, |store, [group, duration, reason]| {
         let group = group.required()?;
         let lasts = duration.parse_required(parse_lifetime)?;
         let args = BreakGlass { stores: vec![store], selector: None, group, lasts };
-        Ok(Invocation::with_reason(reason.text, Subcommand::BreakGlass(args)))
+        Ok(Invocation::with_reason(
+            reason.text,
+            Subcommand::AccessGroup(GroupVerb::BreakGlass(args)),
+        ))
     });
 }

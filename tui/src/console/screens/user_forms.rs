@@ -503,7 +503,7 @@ pub fn register_application(model: &mut Model) {
     ];
 
     let build = |[id, name, kind, roles, lifetime, external_id]: [FormEntry; 6]| {
-        Ok(Subcommand::Application(ApplicationVerb::Register {
+        Ok(Subcommand::Application(ApplicationVerb::Create {
             id: id.required()?,
             name: name.text,
             kind: kind.parse(str::parse)?.unwrap_or(ApplicationType::Application),
@@ -519,7 +519,7 @@ pub fn register_application(model: &mut Model) {
         }))
     };
 
-    Form::command(title, note, &["application", "register"], lines, build).open(model);
+    Form::command(title, note, &["application", "create"], lines, build).open(model);
 }
 
 pub fn edit_application(model: &mut Model) {

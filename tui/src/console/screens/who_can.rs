@@ -21,6 +21,7 @@ use self::holders::{Holders, Line};
 use self::period::Period;
 use super::explain;
 use super::prelude::*;
+use crate::cli::access_words;
 use crate::cli::args::AsOf;
 use crate::cli::args::{self, Asked, Common, SubjectOf};
 use crate::console::effect::Effects;
@@ -461,8 +462,8 @@ fn invocation(model: &Model, revision: Option<Revision>, file: Option<&str>) -> 
     let revision = revision.filter(|_| date.is_none());
     let during = state.period.as_ref().map(Period::flag_value);
 
-    let mut words =
-        ["who-can", "--action", &action, "--resource", &resource].map(str::to_owned).to_vec();
+    let access = access_words(&action, &resource);
+    let mut words = [vec!["who-can".to_owned()], access.clone()].concat();
     words.extend(place.as_ref().map(|place| format!("--place={place}")));
     words.extend(state.kind.map(|kind| format!("--kind={}", kind.word())));
     words.extend(date.map(|date| format!("--as-of={date}")));
@@ -470,7 +471,7 @@ fn invocation(model: &Model, revision: Option<Revision>, file: Option<&str>) -> 
     words.extend(revision.map(|revision| format!("--at=at_exactly={revision}")));
     words.extend(file.map(|file| format!("--out={file}")));
 
-    let asked = Asked { action: Some(action), resource: Some(resource), place, ..Asked::default() };
+    let asked = Asked { words: access, place, time: None };
     let out = file.map(PathBuf::from);
     let args = args::WhoCan { asked, kind: state.kind, during, limit: None, csv: false, out };
     let common = Common {

@@ -67,16 +67,19 @@ fn risk_of(line: &str) -> Option<Risk> {
 fn the_confirmation_gets_stricter_as_more_access_is_lost() {
     let typed = |name: &str| Some(Risk::Typed(name.to_owned()));
     for (line, risk) in [
-        ("default set Admin", None),
+        ("access-group default set Admin", None),
         ("application rotate-key erp --overlap 2h", Some(Risk::Plain)),
         ("user invite mia", Some(Risk::Plain)),
         ("user edit tess --type owner", Some(Risk::Plain)),
         ("user create boss --type admin --place org", Some(Risk::Plain)),
-        ("allocate --group Pop-up north-8", Some(Risk::Loss)),
-        ("break-glass north-8 --group Pop-up --for 2h --reason test", Some(Risk::Loss)),
+        ("store allocate --group Pop-up north-8", Some(Risk::Loss)),
+        (
+            "access-group break-glass north-8 --group Pop-up --for 2h --reason test",
+            Some(Risk::Loss),
+        ),
         ("user sets remove mia store-desk", Some(Risk::Loss)),
-        ("default set Pop-up", typed(ORG)),
-        ("suspend zone north", typed("north")),
+        ("access-group default set Pop-up", typed(ORG)),
+        ("zone suspend north", typed("north")),
         ("application rotate-key erp", typed("erp")),
     ] {
         assert_eq!(risk_of(line), risk, "{line}");
@@ -105,7 +108,7 @@ fn confirmations_of_gains_and_losses_differ_only_in_their_default_button() {
     for (at, (answer, expected)) in answers.into_iter().enumerate() {
         let applied = ["Admin", "Pop-up"].map(|group| {
             let mut driver = Driver::settled();
-            stage(&mut driver, &format!("allocate --group {group} north-8"));
+            stage(&mut driver, &format!("store allocate --group {group} north-8"));
             // A gain is confirmed only if its preview has not been on the screen.
             driver.press("p").model.stage.edits[0].phase = Phase::Staged;
             driver.type_ahead("enter");
@@ -190,8 +193,8 @@ fn a_change_is_titled_by_a_sentence() {
             "Create user Zoe (zoe) in zone North of England",
         ),
         ("user invite mia", "Invite Mia Hart with a sign-in code that is valid for 7 days"),
-        ("allocate --group pop-up north-8", "Allocate Pop-up to Cardiff Church Street"),
-        ("suspend zone north", "Suspend zone North of England"),
+        ("store allocate --group pop-up north-8", "Allocate Pop-up to Cardiff Church Street"),
+        ("zone suspend north", "Suspend zone North of England"),
         ("till move north-8/t1 --to north-4", "Move till north-8/t1 to Norwich Church Street"),
     ] {
         stage(&mut driver, line);

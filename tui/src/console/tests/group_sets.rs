@@ -50,7 +50,7 @@ fn cards_show_rules_and_placed_memberships() {
     let mut driver = Driver::over(world);
     for line in [
         "user-group create Cover",
-        "rule set till --group Cover --allow refund/issue",
+        "rule create till --group Cover --allow refund/issue",
         "user-group members add Cover mia --place zone:north",
         "user-group may-assign add Pickers Cover",
     ] {

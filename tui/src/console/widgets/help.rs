@@ -153,7 +153,7 @@ pub fn hints(model: &Model) -> Vec<(&'static str, &'static str)> {
 /// The command line that prints what the view shows, on the same cluster, quoted for a shell; none
 /// if there isn't one.
 fn command_line(model: &Model) -> Option<String> {
-    let words = crate::cli::respelled(&(model.view.screen().command_line)(model)?);
+    let words = (model.view.screen().command_line)(model)?;
     let arguments = model.flags.iter().chain(&words).map(String::as_str);
     Some(quoted(std::iter::once("bailiwick").chain(arguments)))
 }

@@ -84,13 +84,13 @@ impl Job {
 
     /// The command line that resumes the job.
     pub fn resume(&self) -> String {
-        let wrapper = match (self.due, self.proposing) {
-            (Some(due), true) => Some(format!("schedule --when {} --propose", moment(due))),
-            (Some(due), false) => Some(format!("schedule --when {}", moment(due))),
-            (None, proposing) => proposing.then(|| "propose".to_owned()),
+        let mode = match (self.due, self.proposing) {
+            (Some(due), true) => Some(format!("--when {} --propose", moment(due))),
+            (Some(due), false) => Some(format!("--when {}", moment(due))),
+            (None, proposing) => proposing.then(|| "--propose".to_owned()),
         };
         let prefix: String =
-            self.flags.iter().chain(&wrapper).map(|word| format!("{word} ")).collect();
+            self.flags.iter().chain(&mode).map(|word| format!("{word} ")).collect();
         let stdin = if self.read_stdin() { " -" } else { "" };
 
         format!("bailiwick {prefix}import {}{stdin} --resume {}", self.kind, self.job)
@@ -184,7 +184,7 @@ mod tests {
         assert_eq!(Job::load(&directory, job.job).ok(), Some(job.clone()));
         assert_eq!(
             job.resume(),
-            format!("bailiwick --profile north propose import stores --resume {}", job.job)
+            format!("bailiwick --profile north --propose import stores --resume {}", job.job)
         );
         assert!(Job::load(&directory, RequestId(1)).is_err());
         fs::remove_dir_all(&directory).expect("removed");

@@ -1,4 +1,4 @@
-//! `matrix actions`: the limits of each user group.
+//! `policy matrix actions`: the limits of each user group.
 
 use std::path::Path;
 

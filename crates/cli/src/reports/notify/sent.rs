@@ -26,7 +26,7 @@ impl Sent {
         let opened = File::options().read(true).append(true).create(true).mode(0o600).open(path);
         let mut file = opened.map_err(|error| failed(&error))?;
         file.try_lock().map_err(|error| match error {
-            TryLockError::WouldBlock => failed(&"another `notify` is using this file"),
+            TryLockError::WouldBlock => failed(&"another `audit notify` is using this file"),
             TryLockError::Error(error) => failed(&error),
         })?;
         let mut bytes = Vec::new();
@@ -37,7 +37,7 @@ impl Sent {
         if let Some(index) = text.lines().position(|line| !is_hash(line)) {
             let line = index + 1;
             return Err(failed(&format!(
-                "line {line} was not written by `notify`: name another file"
+                "line {line} was not written by `audit notify`: name another file"
             )));
         }
         let hashes = text.split_whitespace().map(str::to_owned).collect();

@@ -8,13 +8,14 @@ use crate::tests::in_acme::{done, run};
 use crate::tests::{assert_has, file};
 
 const POLICY: &str = include_str!("../../../../../tests/data/refund-table.yaml");
-const REFUND: &str = "--subject user:cashier --table payback --do issue --place store:dover \
-                      --created-by manager --time 2027-03-22T10:00:00Z --property resource.amount=80";
-const RAISE: &str = "entity actions edit payback --row 1 --require 'resource.amount <= 80' --yes";
+const REFUND: &str = "user:cashier payback/issue --place store:dover \
+                      --created-by manager --time 2027-03-22T10:00:00Z resource.amount=80";
+const RAISE: &str =
+    "access-control entity actions edit payback --row 1 --require 'resource.amount <= 80' --yes";
 
 fn shop() -> Fake {
     let fake = Fake::acme_at(ClusterVersion::V3);
-    done(&fake, &format!("apply {} --yes", file(&fake, "policy.yaml", POLICY)));
+    done(&fake, &format!("policy apply {} --yes", file(&fake, "policy.yaml", POLICY)));
     fake
 }
 
@@ -28,13 +29,13 @@ fn assert_refused(fake: &Fake, line: &str, parts: &[&str]) {
 #[test]
 fn a_limit_is_explained_previewed_reviewed_and_undone() {
     let fake = shop();
-    let failure =
-        ["(condition_failed)", "row 1 requires resource.amount <= 50, but resource.amount is 80"];
+    let failure = ["deny: Cashier may not issue", "row 1 requires amount <= 50, but amount is 80"];
     assert_refused(&fake, &format!("explain {REFUND}"), &failure);
-    assert_has(&done(&fake, "what-can --subject user:cashier").stdout, "resource.amount <= 50 and");
+    assert_refused(&fake, &format!("explain {REFUND} --json"), &["condition_failed"]);
+    assert_has(&done(&fake, "what-can user:cashier").stdout, "resource.amount <= 50 and");
     let gain = "action payback/issue: at most 80";
-    assert_has(&done(&fake, &format!("preview {RAISE}")).stdout, gain);
-    let promotion = done(&fake, "preview user-group members add managers cashier").stdout;
+    assert_has(&done(&fake, &format!("--dry-run {RAISE}")).stdout, gain);
+    let promotion = done(&fake, "--dry-run user-group members add managers cashier").stdout;
     assert_has(&promotion, "action payback/issue: up to 500");
 
     done(&fake, "review create spring --place org");
@@ -49,10 +50,7 @@ fn a_limit_is_explained_previewed_reviewed_and_undone() {
     done(&fake, &format!("undo {} --yes", fake.revision()));
     assert_eq!(run(&fake, &format!("check {REFUND}")).exit, Exit::Denied);
     let fake = fake.later(60_000);
-    let past = done(
-        &fake,
-        "who-can --table payback --do issue --property resource.amount=80 --during 2020-01-01..",
-    );
+    let past = done(&fake, "who-can payback/issue resource.amount=80 --during 2020-01-01..");
     assert_has(&past.stdout, "user:cashier");
 }
 
@@ -66,12 +64,12 @@ fn a_faulty_condition_is_rejected_with_its_line() {
     ] {
         let fake = Fake::acme_at(ClusterVersion::V3);
         let faulty = file(&fake, "faulty.yaml", &POLICY.replace("resource.amount <= 20", test));
-        assert_refused(&fake, &format!("apply {faulty} --yes"), &[problem, "line 22"]);
+        assert_refused(&fake, &format!("policy apply {faulty} --yes"), &[problem, "line 22"]);
     }
     let fake = Fake::acme_at(ClusterVersion::V2);
     assert_refused(
         &fake,
-        &format!("apply {} --yes", file(&fake, "new.yaml", POLICY)),
+        &format!("policy apply {} --yes", file(&fake, "new.yaml", POLICY)),
         &["cluster version 3"],
     );
 }
@@ -86,11 +84,13 @@ fn a_keyword_as_a_value_is_refused_in_every_input() {
     );
     let table_file = file(&fake, "table.yaml", &table);
     let policy_file = file(&fake, "keyword.yaml", &format!("action-tables: {{payback: {table}}}"));
-    let from_files =
-        [format!("entity actions set payback --file {table_file}"), format!("apply {policy_file}")];
+    let from_files = [
+        format!("access-control entity actions set payback --file {table_file}"),
+        format!("policy apply {policy_file}"),
+    ];
     let typed = [
-        format!("entity actions set payback --row 'issue=payback.small if {test}'"),
-        format!("entity actions edit payback --row 1 --require '{test}'"),
+        format!("access-control entity actions set payback --row 'issue=payback.small if {test}'"),
+        format!("access-control entity actions edit payback --row 1 --require '{test}'"),
     ];
     for line in from_files.iter().chain(&typed) {
         assert_refused(&fake, &format!("{line} --yes"), &["would be compared as text"]);
@@ -99,9 +99,11 @@ fn a_keyword_as_a_value_is_refused_in_every_input() {
     let quoted = r#"resource.soldBy != "subject""#;
     done(
         &fake,
-        &format!("entity actions set payback --row 'issue=payback.small if {quoted}' --yes"),
+        &format!(
+            "access-control entity actions set payback --row 'issue=payback.small if {quoted}' --yes"
+        ),
     );
-    assert_has(&done(&fake, "entity actions show payback").stdout, quoted);
+    assert_has(&done(&fake, "access-control entity actions show payback").stdout, quoted);
     for line in from_files {
         done(&fake, &format!("{line} --yes"));
     }
@@ -110,7 +112,7 @@ fn a_keyword_as_a_value_is_refused_in_every_input() {
 #[test]
 fn the_example_denies_a_negative_refund() {
     let negative = REFUND.replace("=80", "=-900");
-    assert_refused(&shop(), &format!("check {negative}"), &["requires resource.amount >= 0"]);
+    assert_refused(&shop(), &format!("check {negative}"), &["requires amount >= 0"]);
 }
 
 #[test]
@@ -120,7 +122,7 @@ fn only_an_owner_changes_limits_hours_exclusions_and_modules() {
         "user edit manager --type admin --place org --yes",
         "permission-set create Stores --grant Administration/Stores=VE",
         "user sets add manager Stores --place org",
-        "exclusion set tills --user-group Cashiers --permission-set Stores",
+        "policy exclusion set tills --user-group Cashiers --permission-set Stores",
         "credential create user manager --user manager",
     ] {
         done(&fake, line);
@@ -130,8 +132,8 @@ fn only_an_owner_changes_limits_hours_exclusions_and_modules() {
     for line in [
         RAISE,
         "store edit dover --time-zone Asia/Tokyo",
-        "exclusion remove tills",
-        "module set Till/Drawer --actions V",
+        "policy exclusion remove tills",
+        "org module set Till/Drawer --actions V",
     ] {
         assert_refused(&admin, line, &["requires an owner"]);
     }
@@ -140,27 +142,34 @@ fn only_an_owner_changes_limits_hours_exclusions_and_modules() {
 #[test]
 fn a_custom_module_works_like_the_platforms_and_survives_an_export() {
     let fake = shop();
-    done(&fake, "module set Till/Drawer --actions view,edit");
-    assert_refused(&fake, "module set administration/Tills --actions V", &["reserved"]);
+    done(&fake, "org module set Till/Drawer --actions view,edit");
+    assert_refused(&fake, "org module set administration/Tills --actions V", &["reserved"]);
     assert_refused(&fake, "permission-set create Drawer --grant Till/Drawer=D", &["Till/Drawer D"]);
     done(&fake, "permission-set create Drawer --grant Till/Drawer=V");
     done(&fake, "user sets add cashier Drawer --place store:dover");
-    done(&fake, "check --subject user:cashier --module Till/Drawer --do view --place store:dover");
-    assert_has(&done(&fake, "who-can --module Till/Drawer --do view").stdout, "user:cashier");
-    assert_has(&done(&fake, "matrix permission-sets --rows Till --unfold").stdout, "Drawer");
-    assert_refused(&fake, "module remove Till/Drawer --yes", &["in use", "permission-set:drawer"]);
+    done(&fake, "check user:cashier Till/Drawer=view --place store:dover");
+    assert_has(&done(&fake, "who-can Till/Drawer=view").stdout, "user:cashier");
+    assert_has(&done(&fake, "policy matrix permission-sets --rows Till --unfold").stdout, "Drawer");
+    assert_refused(
+        &fake,
+        "org module remove Till/Drawer --yes",
+        &["in use", "permission-set:drawer"],
+    );
 
-    done(&fake, "exclusion set cash --permission-set Drawer --user-group 'Dover managers'");
+    done(&fake, "policy exclusion set cash --permission-set Drawer --user-group 'Dover managers'");
     let export = file(&fake, "export.yaml", &done(&fake, "export org").stdout);
-    done(&fake, &format!("diff --file {export} --prune --exit-code"));
+    done(&fake, &format!("policy diff --file {export} --prune --exit-code"));
     let copy = Fake::acme_at(ClusterVersion::V3);
-    done(&copy, &format!("apply {export} --yes"));
-    assert_has(&done(&copy, "exclusion list").stdout, "permission-set:drawer, user-group:managers");
+    done(&copy, &format!("policy apply {export} --yes"));
+    assert_has(
+        &done(&copy, "policy exclusion list").stdout,
+        "permission-set:drawer, user-group:managers",
+    );
     let other = file(&copy, "other.yaml", "roles: {}");
-    done(&copy, &format!("diff --file {other} --prune --exit-code"));
+    done(&copy, &format!("policy diff --file {other} --prune --exit-code"));
     let empty = file(&copy, "empty.yaml", "exclusions: {}\nmodules: {}\npermission-sets: {}\n");
     done(&copy, "user sets remove cashier Drawer --yes");
-    done(&copy, &format!("apply {empty} --prune --yes"));
+    done(&copy, &format!("policy apply {empty} --prune --yes"));
     assert!(
         copy.org("acme").custom_modules().is_empty() && copy.org("acme").exclusions().is_empty()
     );
@@ -178,29 +187,20 @@ fn a_careless_request_is_not_permitted() {
             &["creator != subject"],
         );
     }
-    assert_refused(
-        &fake,
-        &format!("check {refund} --property resource.soldBy=null"),
-        &["creator != subject"],
-    );
-    assert_refused(
-        &fake,
-        "check --subject user:cashier --action issue --resource action:payback/view",
-        &["names `view`"],
-    );
+    assert_refused(&fake, &format!("check {refund} resource.soldBy=null"), &["creator != subject"]);
+    let contradictory = "tests: [{subject: 'user:cashier', action: issue, \
+                         resource: 'action:payback/view', expect: deny}]";
+    let contradictory = file(&fake, "contradictory.yaml", contradictory);
+    assert_refused(&fake, &format!("policy test {contradictory}"), &["names `view`"]);
     for (property, problem) in
         [("amont=80", "does not declare"), ("amount=80,5", "expected number")]
     {
-        assert_refused(
-            &fake,
-            &format!("who-can --table payback --do issue --property resource.{property}"),
-            &[problem],
-        );
+        assert_refused(&fake, &format!("who-can payback/issue resource.{property}"), &[problem]);
     }
     let tests = file(
         &fake,
         "tests.yaml",
         "tests: [{subject: 'user:cashier', table: paybak, do: view, expect: deny}]",
     );
-    assert_refused(&fake, &format!("test {tests}"), &["not found"]);
+    assert_refused(&fake, &format!("policy test {tests}"), &["not found"]);
 }

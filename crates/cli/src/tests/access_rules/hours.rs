@@ -11,10 +11,10 @@ fn shop_with_hours() -> Fake {
     let fake = shop();
     for line in [
         "store edit north-7 --time-zone Europe/London",
-        "hours set org --date 2027-12-25 --closed",
-        "hours set zone:east --open 'Mon-Fri 09:00-17:00'",
-        "hours set zone:north --open 'Mon-Sat 08:00-20:00'",
-        "hours set store:north-7 --date 2027-12-24 --open 08:00-12:00",
+        "store hours set org --date 2027-12-25 --closed",
+        "store hours set zone:east --open 'Mon-Fri 09:00-17:00'",
+        "store hours set zone:north --open 'Mon-Sat 08:00-20:00'",
+        "store hours set store:north-7 --date 2027-12-24 --open 08:00-12:00",
         "rule edit till-refund --if 'store is open'",
     ] {
         done(&fake, line);
@@ -31,7 +31,7 @@ fn a_check_follows_the_weekly_and_the_dated_hours() {
     assert_eq!(["23T19:00", "24T11:00"].map(check), [Exit::Done; 2]);
     assert_eq!(["23T21:00", "24T13:00", "25T11:00"].map(check), [Exit::Denied; 3]);
 
-    done(&fake, "hours remove store:north-7 --date 2027-12-24");
+    done(&fake, "store hours remove store:north-7 --date 2027-12-24");
     assert_eq!(check("24T13:00"), Exit::Done);
 }
 
@@ -42,17 +42,20 @@ fn a_store_lists_the_hours_that_it_inherits() {
     let own = json!({"place": "store:north-7", "date": "2027-12-24", "open": ["08:00-12:00"]});
     let holiday = json!({"place": "org", "date": "2027-12-25", "open": []});
 
-    for line in ["hours list store:north-7", "store show north-7"] {
+    for line in ["store hours list store:north-7", "store show north-7"] {
         assert_eq!(field(&fake, line, "hours"), json!([weekly, own, holiday]), "{line}");
     }
     assert_eq!(field(&fake, "zone show north", "hours"), json!([weekly, holiday]));
-    assert_eq!(field(&fake, "hours list zone:north --own", "hours"), json!([weekly]));
+    assert_eq!(field(&fake, "store hours list zone:north --own", "hours"), json!([weekly]));
     assert_has(&done(&fake, "store show north-7").stdout, "\n  2027-12-25: closed (set on org)\n");
 
     let admin = signed_in(fake, "max");
-    assert_eq!(field(&admin, "hours list", "hours"), json!([holiday, weekly, own]));
-    assert_eq!(field(&admin, "hours list store:north-7", "hours"), json!([weekly, own, holiday]));
-    assert_fails(&admin, "hours list zone:east", Exit::Failed, "`zone:east` not found");
+    assert_eq!(field(&admin, "store hours list", "hours"), json!([holiday, weekly, own]));
+    assert_eq!(
+        field(&admin, "store hours list store:north-7", "hours"),
+        json!([weekly, own, holiday])
+    );
+    assert_fails(&admin, "store hours list zone:east", Exit::Failed, "`zone:east` not found");
 }
 
 #[test]
@@ -61,7 +64,7 @@ fn the_hours_of_a_hidden_zone_appear_as_those_of_the_store() {
     done(&fake, "store edit north-7 --concept quayside");
     done(&fake, "user edit max --place concept:quayside");
 
-    let hours = field(&signed_in(fake, "max"), "hours list store:north-7", "hours");
+    let hours = field(&signed_in(fake, "max"), "store hours list store:north-7", "hours");
     let weekly = json!({"place": "store:north-7", "date": null, "open": ["Mon-Sat 08:00-20:00"]});
     assert_eq!(hours[0], weekly);
 }
@@ -69,7 +72,7 @@ fn the_hours_of_a_hidden_zone_appear_as_those_of_the_store() {
 #[test]
 fn the_audit_log_has_the_old_and_the_new_hours() {
     let fake = shop_with_hours();
-    done(&fake, "hours set zone:north --closed");
+    done(&fake, "store hours set zone:north --closed");
 
     let entry = done(&fake, &format!("audit show {}", fake.revision())).stdout;
     for part in ["~ hours:zone:north:weekly\n", "- Mon-Sat 08:00-20:00\n", "+ closed\n"] {
@@ -85,13 +88,17 @@ fn the_audit_log_has_the_old_and_the_new_hours() {
 fn an_error_names_its_flag_or_its_remedy() {
     let fake = shop();
     for (line, exit, message) in [
-        ("hours set org", Exit::Usage, "--closed"),
-        ("hours set org --closed --open 'Mon 08:00-12:00'", Exit::Usage, "cannot be used with"),
-        ("hours set org --open 'Mon 8-12'", Exit::Usage, "--open: "),
-        ("hours set org --date 2027-12-24 --open 'Fri 08:00-12:00'", Exit::Usage, "--open: "),
-        ("hours set org --date 2027-02-30 --closed", Exit::Usage, "--date"),
-        ("hours list concept:quayside", Exit::Failed, "name a store, a zone or `org`"),
-        ("hours remove zone:north", Exit::Failed, "`bailiwick store hours list`"),
+        ("store hours set org", Exit::Usage, "--closed"),
+        (
+            "store hours set org --closed --open 'Mon 08:00-12:00'",
+            Exit::Usage,
+            "cannot be used with",
+        ),
+        ("store hours set org --open 'Mon 8-12'", Exit::Usage, "--open: "),
+        ("store hours set org --date 2027-12-24 --open 'Fri 08:00-12:00'", Exit::Usage, "--open: "),
+        ("store hours set org --date 2027-02-30 --closed", Exit::Usage, "--date"),
+        ("store hours list concept:quayside", Exit::Failed, "name a store, a zone or `org`"),
+        ("store hours remove zone:north", Exit::Failed, "`bailiwick store hours list`"),
         ("audit list --object hours:zone:north", Exit::Usage, "`hours:PLACE:weekly`"),
     ] {
         assert_fails(&fake, line, exit, message);
@@ -105,13 +112,13 @@ fn suspicious_hours_are_questioned_by_the_change_and_by_lint() {
         ("--open 'Mon-Sat 08:00-20:00' --open 'Wed 08:00-12:00'", "does not replace it"),
     ] {
         let fake = super::rules::shop();
-        let change = done(&fake, &format!("hours set store:north-7 {windows}")).stderr;
-        let lint = done(&fake, "lint --json").stdout;
+        let change = done(&fake, &format!("store hours set store:north-7 {windows}")).stderr;
+        let lint = done(&fake, "policy lint --json").stdout;
         assert!(change.contains(question) && lint.contains(question), "{change}{lint}");
 
         let usual =
             "--open 'Mon-Fri 06:00-02:00' --open 'Sat 09:00-12:00' --open 'Sat 12:00-18:00'";
-        done(&fake, &format!("hours set store:north-7 {usual}"));
-        assert!(!done(&fake, "lint --json").stdout.contains("hours_suspicious"));
+        done(&fake, &format!("store hours set store:north-7 {usual}"));
+        assert!(!done(&fake, "policy lint --json").stdout.contains("hours_suspicious"));
     }
 }

@@ -11,7 +11,7 @@ const SHEET: &str = "code,name,hours.weekly\ndeal,Deal,Mon-Fri 09:00-17:00\n";
 
 fn shop() -> Fake {
     let fake = Fake::acme_at(ClusterVersion::V5);
-    done(&fake, &format!("apply {} --yes", file(&fake, "policy.yaml", POLICY)));
+    done(&fake, &format!("policy apply {} --yes", file(&fake, "policy.yaml", POLICY)));
     fake
 }
 
@@ -32,7 +32,7 @@ fn an_export_has_everything_and_changes_nothing() {
     }
 
     let path = file(&fake, "export.yaml", &exported);
-    assert_has(&done(&fake, &format!("apply {path} --prune")).stdout, "nothing to change");
+    assert_has(&done(&fake, &format!("policy apply {path} --prune")).stdout, "nothing to change");
 }
 
 #[test]
@@ -48,7 +48,7 @@ fn the_example_has_two_currencies_a_local_limit_a_holiday_and_a_loan() {
     ];
     let fake = shop();
     let path = file(&fake, "tests.yaml", &format!("tests:\n{}", cases.concat()));
-    assert_has(&done(&fake, &format!("test {path}")).stdout, "7 passed");
+    assert_has(&done(&fake, &format!("policy test {path}")).stdout, "7 passed");
 }
 
 #[test]
@@ -60,7 +60,7 @@ fn a_typo_does_not_pass_as_the_denial_of_a_rule() {
     ];
     let fake = shop();
     let path = file(&fake, "tests.yaml", &format!("tests:\n{}", cases.concat()));
-    assert_has(&run(&fake, &format!("test {path}")).stdout, "0 passed, 3 failed");
+    assert_has(&run(&fake, &format!("policy test {path}")).stdout, "0 passed, 3 failed");
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Rules and loans in previews, `who-can`, `what-can`, `compare` and `matrix actions`.
+//! Rules and loans in previews, `who-can`, `what-can`, `compare` and `policy matrix actions`.
 
 use bailiwick_rpc::api::{At, ClusterVersion};
 use bailiwick_rpc::call::{ActionMatrixRequest, ActionsRequest};
@@ -15,21 +15,21 @@ const LOAN: &str = "user-group members add Cashiers max --place store:east-1 --u
 #[test]
 fn every_report_names_the_rule_and_the_place_of_a_loan() {
     let fake = shop();
-    let preview = done(&fake, &format!("preview {LOAN}")).stdout;
+    let preview = done(&fake, &format!("--dry-run {LOAN}")).stdout;
     assert_has(&preview, "refund/issue: up to 50 (rule till-refund) at store:east-1");
     done(&fake, LOAN);
 
     for (line, expected) in [
         (
-            "who-can --table refund --do issue --place store:east-1",
+            "who-can refund/issue --place store:east-1",
             ["user:max", "till-refund (rule) via Cashiers"],
         ),
-        ("what-can --subject user:max", ["till-refund", "store:east-1"]),
+        ("what-can user:max", ["till-refund", "store:east-1"]),
         (
-            "compare user:kim user:max",
+            "policy compare user:kim user:max",
             ["issue refund if resource.amount in 0..50", "store:east-1 until"],
         ),
-        ("matrix actions", ["till-refund", "up to 50"]),
+        ("policy matrix actions", ["till-refund", "up to 50"]),
     ] {
         let seen = done(&fake, line);
         expected.iter().for_each(|text| assert_has(&seen.stdout, text));
@@ -48,7 +48,7 @@ fn a_rule_has_no_row_number_in_json() {
         "own_only": false,
         "places": ["store:north-7"],
     }]);
-    assert_eq!(field(&shop(), "what-can --subject user:kim", "actions"), expected);
+    assert_eq!(field(&shop(), "what-can user:kim", "actions"), expected);
 }
 
 #[test]
@@ -77,8 +77,11 @@ fn what_can_and_compare_show_the_groups_that_an_admin_may_assign() {
         done(&fake, line);
     }
 
-    let report = done(&fake, "what-can --subject user:max --json").json();
+    let report = done(&fake, "what-can user:max --json").json();
     assert_eq!(report["may_assign"][0]["group"], "cashiers");
     assert_eq!(report["may_assign"][0]["places"][0], "store:north-7");
-    assert_has(&done(&fake, "compare user:max user:may").stdout, "may-assign user-group:cashiers");
+    assert_has(
+        &done(&fake, "policy compare user:max user:may").stdout,
+        "may-assign user-group:cashiers",
+    );
 }

@@ -9,13 +9,13 @@ use crate::testing::Fake;
 use crate::tests::in_acme::{done, run};
 use crate::tests::{Exit, assert_has};
 
-const SET: &str = "rule set till-refund --group Cashiers --allow refund/issue";
-const REFUND: &str = "--table refund --do issue";
+const CREATE: &str = "rule create till-refund --group Cashiers --allow refund/issue";
+const REFUND: &str = "refund/issue";
 
 /// One change of each kind that needs cluster version 4.
 const CHANGES: [&str; 4] = [
-    "rule set void --group Cashiers --allow sale/void --until 7d",
-    "hours set org --open 'Mon-Sat 08:00-20:00'",
+    "rule create void --group Cashiers --allow sale/void --until 7d",
+    "store hours set org --open 'Mon-Sat 08:00-20:00'",
     "user-group members add Cashiers kim --place store:east-1 --until 7d",
     "user-group may-assign add Managers Cashiers",
 ];
@@ -32,7 +32,7 @@ pub(crate) fn shop() -> Fake {
         "user-group create Managers",
         "user-group members add Cashiers kim",
         "user-group members add Managers max",
-        &format!("{SET} --if 'resource.amount in 0..50'"),
+        &format!("{CREATE} --if 'resource.amount in 0..50'"),
     ] {
         done(&fake, line);
     }
@@ -58,7 +58,7 @@ pub(crate) fn assert_fails(fake: &Fake, line: &str, exit: Exit, message: &str) {
 
 /// The arguments of a query about a refund by `kim`.
 pub(crate) fn refund(store: &str, amount: u32) -> String {
-    format!("--subject user:kim {REFUND} --place store:{store} --property resource.amount={amount}")
+    format!("user:kim {REFUND} --place store:{store} resource.amount={amount}")
 }
 
 #[track_caller]
@@ -83,7 +83,7 @@ fn three_commands_give_the_user_of_a_new_organisation_a_refund_limit() {
 
     done(&fake, "user-group create Cashiers");
     done(&fake, "user-group members add Cashiers kim");
-    done(&fake, &format!("{SET} --if 'resource.amount in 0..50'"));
+    done(&fake, &format!("{CREATE} --if 'resource.amount in 0..50'"));
 
     assert!(may_refund(&fake, "deal", 50));
     assert!(!may_refund(&fake, "deal", 51));
@@ -94,15 +94,14 @@ fn access_queries_need_no_table_and_no_entity() {
     let fake = shop();
     let explain = |amount| run(&fake, &format!("explain {}", refund("north-7", amount))).stdout;
     assert_has(&explain(20), "till-refund");
-    assert_has(&explain(80), "resource.amount");
+    assert_has(&explain(80), "requires amount in 0..50, but amount is 80");
 
-    let who_can = |amount: u32| {
-        done(&fake, &format!("who-can {REFUND} --property resource.amount={amount}")).stdout
-    };
+    let who_can =
+        |amount: u32| done(&fake, &format!("who-can {REFUND} resource.amount={amount}")).stdout;
     assert_has(&who_can(20), "user:kim");
     assert!(!who_can(80).contains("user:kim"));
 
-    let misspelt = "check --subject user:kim --table refund --do isue --place store:north-7";
+    let misspelt = "check user:kim refund/isue --place store:north-7";
     assert_fails(&fake, misspelt, Exit::Failed, "`rule list`");
 }
 
@@ -110,8 +109,8 @@ fn access_queries_need_no_table_and_no_entity() {
 fn a_zone_gets_a_lower_limit_and_lists_follow_the_exception() {
     let fake = shop();
     let local = "--place zone:north --if 'resource.amount in 0..30'";
-    done(&fake, &format!("rule set north-refund --group Cashiers --allow refund/issue {local}"));
-    done(&fake, "rule set void --group Managers --allow sale/void --place store:north-8");
+    done(&fake, &format!("rule create north-refund --group Cashiers --allow refund/issue {local}"));
+    done(&fake, "rule create void --group Managers --allow sale/void --place store:north-8");
     done(&fake, "rule edit till-refund --except-place zone:north");
 
     assert!(may_refund(&fake, "north-7", 30));
@@ -133,7 +132,7 @@ fn a_zone_gets_a_lower_limit_and_lists_follow_the_exception() {
 }
 
 #[test]
-fn edit_replaces_the_given_fields_and_set_replaces_all() {
+fn edit_replaces_or_clears_the_given_fields() {
     let fake = shop();
     let limits =
         "--place zone:north --except-place store:north-8 --from 2098-01-01 --until 2098-12-31";
@@ -152,11 +151,8 @@ fn edit_replaces_the_given_fields_and_set_replaces_all() {
         "tests": [], "places": ["org"], "except_places": [],
     }]);
     let clear = "rule edit till-refund --place org --no-if --no-except-place --no-from --no-until";
-    for line in [clear, SET] {
-        let fake = fake.copy();
-        done(&fake, line);
-        assert_eq!(field(&fake, "rule list", "rules"), unlimited, "{line}");
-    }
+    done(&fake, clear);
+    assert_eq!(field(&fake, "rule list", "rules"), unlimited);
 }
 
 #[test]
@@ -164,12 +160,12 @@ fn an_edit_that_looks_like_an_addition_names_what_it_drops() {
     let fake = shop();
     let edit = "rule edit till-refund --if 'creator != subject'";
     let warning = "no longer requires: `resource.amount in 0..50`";
-    assert_has(&done(&fake, &format!("preview {edit}")).stderr, warning);
+    assert_has(&done(&fake, &format!("--dry-run {edit}")).stderr, warning);
 
     let repeated = done(&fake, &format!("{edit} --if 'resource.amount in 0..50'"));
     assert!(!repeated.stderr.contains("no longer requires"), "{repeated:?}");
 
-    let as_long = format!("preview {edit} --if 'context.mfa = true'");
+    let as_long = format!("--dry-run {edit} --if 'context.mfa = true'");
     assert_has(&done(&fake, &as_long).stderr, warning);
     assert_has(&done(&fake, edit).stderr, warning);
 }
@@ -187,7 +183,7 @@ fn a_rule_appears_in_cards_diffs_and_the_audit_log_and_its_removal_is_undone() {
     assert_has(&entry, &format!("+ rule:till-refund  {phrase}"));
 
     done(&fake, "rule edit till-refund --no-if");
-    let diff = done(&fake, &format!("diff {created} {}", fake.revision())).stdout;
+    let diff = done(&fake, &format!("policy diff {created} {}", fake.revision())).stdout;
     assert_has(&diff, &format!("- {phrase}\n"));
     assert_has(&diff, "+ cashiers may refund/issue at org\n");
 
@@ -242,7 +238,7 @@ fn the_rules_of_another_organisation_are_not_found() {
 #[test]
 fn all_pages_come_from_the_revision_of_the_first() {
     let fake = shop();
-    done(&fake, "rule set void --group Managers --allow sale/void");
+    done(&fake, "rule create void --group Managers --allow sale/void");
     let mut request = RowsRequest::new("acme".parse().ok(), RuleFilter::default(), At::Local);
     let all = block_on(fake.call(request.clone())).unwrap();
 
@@ -265,24 +261,29 @@ fn every_change_can_be_previewed_scheduled_and_approved() {
 
     for line in CHANGES {
         let fake = signed_in(fake.copy(), "ada");
-        assert_eq!(field(&fake, &format!("preview {line}"), "changes_total"), 1, "{line}");
+        assert_eq!(field(&fake, &format!("--dry-run {line}"), "changes_total"), 1, "{line}");
 
-        let schedule = field(&fake, &format!("schedule --when 2h {line}"), "revision");
+        let schedule = field(&fake, &format!("--when 2h {line}"), "revision");
         let preview = field(&fake, &format!("schedule show {schedule}"), "preview");
         assert_eq!(preview["changes_total"], 1, "{line}");
         done(&fake, &format!("schedule cancel {schedule}"));
 
-        let proposals = field(&fake, &format!("propose {line}"), "proposals");
+        let proposals = field(&fake, &format!("--propose {line}"), "proposals");
         let fake = signed_in(fake, "bob");
-        done(&fake, &format!("approve {}", proposals[0].as_str().unwrap()));
-        assert_eq!(field(&fake, line, "changed"), false, "{line}");
+        done(&fake, &format!("proposal approve {}", proposals[0].as_str().unwrap()));
+        if line.starts_with("rule create") {
+            assert_fails(&fake, line, Exit::Failed, "rule_exists");
+        } else {
+            assert_eq!(field(&fake, line, "changed"), false, "{line}");
+        }
     }
 }
 
 #[test]
 fn a_later_retry_is_recognised_and_a_different_change_is_not() {
     let others = [
-        "rule set void --group Cashiers --allow sale/void --until 7d --if 'creator != subject'",
+        "rule create own --group Cashiers --allow sale/void --until 7d",
+        "rule edit void --until 7d --if 'creator != subject'",
         "rule edit void --until 8d",
         "rule edit void --until 8d --no-if",
         "user-group members add Cashiers kim --place store:north-8 --until 7d",
@@ -312,7 +313,7 @@ fn version_3_refuses_every_change_with_advice() {
 
 #[test]
 fn a_preview_leads_with_the_old_and_the_new_limit() {
-    let preview = done(&shop(), "preview rule edit till-refund --if 'resource.amount in 0..75'");
+    let preview = done(&shop(), "--dry-run rule edit till-refund --if 'resource.amount in 0..75'");
     assert_has(
         &preview.stdout,
         "impact:\n  ~ refund/issue for user-group:cashiers: up to 50 → 75\n",
@@ -324,13 +325,13 @@ fn a_leaver_loses_groups_and_limits_first_however_many_other_rights_they_have() 
     let fake = shop();
     let mut control = "access-control create Desk".to_owned();
     for number in 0..21 {
-        done(&fake, &format!("scope create desk.task{number}"));
+        done(&fake, &format!("access-control scope create desk.task{number}"));
         control += &format!(" --scope desk.task{number}");
     }
     done(&fake, &control);
     done(&fake, "user-group controls add Cashiers Desk");
 
-    let preview = done(&fake, "preview suspend user kim").stdout;
+    let preview = done(&fake, "--dry-run user suspend kim").stdout;
     assert_has(&preview, "impact:\n  - user:kim loses user-group:cashiers\n");
     assert_has(&preview, " lost\n    loses action refund/issue: up to 50 (rule till-refund) at");
     assert!(!preview.contains("country"), "{preview}");
@@ -338,6 +339,6 @@ fn a_leaver_loses_groups_and_limits_first_however_many_other_rights_they_have() 
 
 #[test]
 fn a_revocation_is_never_previewed_as_no_change() {
-    let preview = done(&shop(), "preview credential revoke kim-key").stdout;
+    let preview = done(&shop(), "--dry-run credential revoke kim-key").stdout;
     assert_has(&preview, "impact:\n  1 credential can no longer be used\nnothing was changed");
 }

@@ -222,9 +222,9 @@ fn add_fragile_details(fake: &Fake, codes: &[String]) {
         }],
     });
     for line in [
-        format!("allocate --group Admin --store {} --observe", code(1)),
-        format!("break-glass {} --group Admin --for 2h --reason fire", code(2)),
-        format!("suspend store {}", code(2)),
+        format!("store allocate --group Admin --store {} --observe", code(1)),
+        format!("access-group break-glass {} --group Admin --for 2h --reason fire", code(2)),
+        format!("store suspend {}", code(2)),
     ] {
         let seen = bailiwick(fake, &format!("--org acme {line}"));
         assert_eq!(seen.exit, Exit::Done, "{line}: {}", seen.stderr);
@@ -346,7 +346,7 @@ proptest! {
             changes_nothing(&fake, import, &exported(&fake, kind));
         }
         let policy = exported(&fake, "org");
-        let again = bailiwick(&fake, &format!("--org acme apply '{}' --prune --json", policy.display()));
+        let again = bailiwick(&fake, &format!("--org acme policy apply '{}' --prune --json", policy.display()));
         prop_assert_eq!((again.exit, again.field("changed")), (Exit::Done, "false".to_owned()), "{}", again.stderr);
     }
 }

@@ -143,7 +143,8 @@ fn ag_40_batches_of_one_job_and_an_equal_file_changes_nothing() {
 fn a_dry_run_and_a_preview_show_the_impact_and_change_nothing() {
     let fake = Fake::acme();
     let path = file(&fake, "s.csv", &stores(3));
-    for line in [format!("import stores {path} --dry-run"), format!("preview import stores {path}")]
+    for line in
+        [format!("import stores {path} --dry-run"), format!("--dry-run import stores {path}")]
     {
         let seen = bailiwick(&fake, &line);
         assert!(
@@ -202,7 +203,7 @@ fn an_import_that_cannot_be_resumed_is_made_and_says_so() {
 #[test]
 fn ag_26_several_stores_need_a_default_first() {
     let fake = Fake::acme();
-    bailiwick(&fake, "default clear");
+    bailiwick(&fake, "access-group default clear");
     fake.arrived.borrow_mut().clear();
     let path = file(&fake, "s.csv", &stores(2));
     let seen = bailiwick(&fake, &format!("import stores {path}"));
@@ -214,7 +215,7 @@ fn ag_26_several_stores_need_a_default_first() {
         seen.stderr
     );
     assert_eq!((count(&fake), fake.ids().len()), (3, 0));
-    bailiwick(&fake, "default set POS");
+    bailiwick(&fake, "access-group default set POS");
     assert_eq!(bailiwick(&fake, &format!("import stores {path}")).exit, Exit::Done);
 }
 
@@ -238,7 +239,7 @@ fn an_import_cut_short_goes_on_where_it_stopped() {
         cut.stderr
     );
 
-    for other in ["preview import stores", "import stores --dry-run", "propose import stores"] {
+    for other in ["--dry-run import stores", "import stores --dry-run", "--propose import stores"] {
         let seen = bailiwick(&fake, &format!("{other} --resume {id}"));
         assert_eq!((seen.exit, count(&fake)), (Exit::Usage, 2_003), "{other}: {}", seen.stderr);
     }
@@ -259,7 +260,7 @@ fn an_import_cut_short_goes_on_where_it_stopped() {
         done.stdout
     );
     // A long path hides nothing that stands before it.
-    let jobs = bailiwick(&fake, "jobs").stdout;
+    let jobs = bailiwick(&fake, "import jobs").stdout;
     assert!(
         jobs.lines()
             .next()
@@ -543,7 +544,11 @@ fn the_console_refuses_an_import_that_has_outgrown_the_preview_of_its_dry_run() 
 
     let dry_run = runtime.block_on(answer(&fake, &request));
     let Ok(Answer::Tried(_, _, tried)) = dry_run else { panic!("{dry_run:?}") };
-    let Subcommand::Import(import) = &mut *request.command.subcommand else { panic!("no import") };
+    let Subcommand::Import(crate::args::ImportVerb::File(import)) =
+        &mut *request.command.subcommand
+    else {
+        panic!("no import")
+    };
     import.expect = Some(tried.digest.expect("a preview"));
 
     // With these names, the commands exceed the 6 MiB of a preview.

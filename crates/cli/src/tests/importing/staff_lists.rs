@@ -180,7 +180,7 @@ fn um_18_a_resumed_staff_list_skips_nobody() {
 #[test]
 fn um_18_a_list_with_more_batches_than_a_preview_is_validated_whole() {
     let fake = shop();
-    done(&fake, "exclusion set tills --user-group Cashiers --user-group Managers");
+    done(&fake, "policy exclusion set tills --user-group Cashiers --user-group Managers");
     let conflict = "zed,Zed,north-7,Cashiers,2099-01-01\nzed,Zed,north-7,Managers,\n";
     refused(&fake, "users", &(seasonal(13 * 65) + conflict), &["exclusion"]);
 }

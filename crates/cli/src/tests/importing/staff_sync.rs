@@ -33,7 +33,7 @@ fn um_18_a_sync_reports_joiners_movers_leavers_and_rehires() {
     let fake = shop();
     let first = ["lea,Lea,north-7,Cashiers,Active", "rey,Rey,north-7,Managers,Active"];
     imported(&fake, "users --sync", &list(&first));
-    done(&fake, "suspend user rey");
+    done(&fake, "user suspend rey");
     done(&fake, "user-group members remove Managers rey");
 
     let text = list(&[
@@ -133,7 +133,7 @@ fn um_18_a_proposed_sync_suspends_at_once_and_hires_on_approval() {
         let hired = format!("{hire},New,east-1,Cashiers,Active");
         std::fs::write(&path, list(&[&hired, &format!("kim,kim,north-7,Cashiers,{status}")]))
             .unwrap();
-        done(&fake, &format!("propose import users {} {flag}", path.display()));
+        done(&fake, &format!("--propose import users {} {flag}", path.display()));
         assert!(!fake.org("acme").users.contains_key(hire));
     }
     assert!(!is_active(&fake, "kim"));
@@ -158,10 +158,11 @@ fn um_18_a_resumed_proposal_of_a_sync_keeps_the_limit_on_leavers() {
     std::fs::write(&path, cashiers(0)).unwrap();
 
     fake.writes.borrow_mut().push_back(Some(SubmitOutcome::Unknown("gone".to_owned())));
-    let cut = bailiwick(&fake, &format!("--org acme propose import {MISSING} {}", path.display()));
+    let cut =
+        bailiwick(&fake, &format!("--org acme --propose import {MISSING} {}", path.display()));
     imported(&fake, "users --sync", &cashiers(30));
 
-    let line = format!("--org acme propose import users --resume {}", job(&cut.stderr));
+    let line = format!("--org acme --propose import users --resume {}", job(&cut.stderr));
     let resumed = bailiwick(&fake, &line);
     assert!(resumed.stderr.contains("too many leavers"), "{}", resumed.stderr);
     assert!(is_active(&fake, "c29"));

@@ -66,6 +66,6 @@ fn ag_26_a_chain_without_access_groups_needs_no_default() {
         seen.stderr
     );
 
-    run("allocate --group POS a");
+    run("store allocate --group POS a");
     assert!(import("c,C\nd,D\n").stderr.contains("default_group_required"));
 }

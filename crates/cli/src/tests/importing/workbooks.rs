@@ -32,7 +32,7 @@ fn every_command_that_reads_a_table_refuses_a_huge_file() {
     let path = fake.jobs.path().join("huge.csv");
     // The file is sparse, so it takes no space.
     File::create(&path).and_then(|file| file.set_len(3 << 30)).expect("created");
-    for command in ["import stores", "import users", "lint endpoints"] {
+    for command in ["import stores", "import users", "policy lint endpoints"] {
         let seen = shelled(&fake, &format!("--org acme {command} {}", path.display()));
         assert!(seen.stderr.contains("larger than 256 MiB"), "{command}: {}", seen.stderr);
     }

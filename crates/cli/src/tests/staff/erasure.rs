@@ -13,11 +13,11 @@ fn an_erasure_runs_only_after_the_id_is_typed() {
     done(&fake, "--org acme user create bob --place org");
     let active = bailiwick_typing(&fake, ERASE, || panic!("nothing is asked"));
     assert!(active.stderr.contains("suspend or remove the user first"), "{}", active.stderr);
-    done(&fake, "--org acme suspend user bob");
+    done(&fake, "--org acme user suspend bob");
 
     assert_eq!(bailiwick(&fake, ERASE).exit, Exit::Usage);
     assert_eq!(bailiwick_typing(&fake, ERASE, || Ok("yes".to_owned())).exit, Exit::Failed);
-    done(&fake, "--org acme preview user erase bob");
+    done(&fake, "--org acme --dry-run user erase bob");
     done(&fake, "--org acme user show bob");
 
     let erased = bailiwick_typing(&fake, ERASE, || Ok("bob\n".to_owned()));
@@ -31,8 +31,8 @@ fn the_preview_lists_what_else_an_erasure_would_blank() {
     let run = |line: &str| done(&fake, &format!("--org acme {line}"));
     let entry = run("zone create far --name Far --reason Auditor --json").field("revision");
     run("user create bob --name Auditor --place org");
-    run("suspend user bob");
-    let preview = run("preview user erase bob");
+    run("user suspend bob");
+    let preview = run("--dry-run user erase bob");
     let listed = format!("1 audit entry: r{entry}");
     assert!(format!("{}{}", preview.stdout, preview.stderr).contains(&listed), "{preview:?}");
 }

@@ -8,7 +8,7 @@ use crate::testing::Fake;
 use crate::tests::in_acme::{done, run};
 
 const ASSIGN: &str = "user-group sets add Managers Care --place org";
-const REQUEST: &str = "--module 'Member Care/Customer Profile' --do edit --place store:north-7";
+const REQUEST: &str = "'Member Care/Customer Profile=edit' --place store:north-7";
 
 /// `bob`, who acts in the zone `north`, is a member of `Managers`, which has no sets yet.
 fn acme(version: ClusterVersion) -> Fake {
@@ -41,11 +41,8 @@ fn reports_name_the_group_that_a_set_comes_from() {
     assert_eq!(field("permission-set show Care", "users"), 1);
     for (line, expected) in [
         ("user show bob".to_owned(), "care at zone:north through managers"),
-        ("what-can --subject user:bob".to_owned(), "inherited from user groups"),
-        (
-            format!("explain --subject user:bob {REQUEST}"),
-            "user-group:managers, permission-set:care",
-        ),
+        ("what-can user:bob".to_owned(), "inherited from user groups"),
+        (format!("explain user:bob {REQUEST}"), "user-group:managers, permission-set:care"),
         (format!("who-can {REQUEST}"), "Managers"),
     ] {
         let output = done(&fake, &line).stdout;
@@ -56,7 +53,7 @@ fn reports_name_the_group_that_a_set_comes_from() {
 #[test]
 fn a_preview_shows_the_change_and_what_the_members_gain() {
     let fake = acme(ClusterVersion::V3);
-    let preview = done(&fake, &format!("preview {ASSIGN}")).stdout;
+    let preview = done(&fake, &format!("--dry-run {ASSIGN}")).stdout;
     for expected in ["~ user-group:managers", "care at org", "user:bob: 2 gained"] {
         assert!(preview.contains(expected), "no `{expected}` in:\n{preview}");
     }
@@ -73,11 +70,11 @@ fn an_export_restores_the_sets() {
     std::fs::write(&file, &exported).unwrap();
     done(&fake, "user-group sets remove Managers Care");
     assert_eq!(sets(), "[]");
-    done(&fake, &format!("apply {}", file.display()));
+    done(&fake, &format!("policy apply {}", file.display()));
     assert_eq!(sets(), before);
 
     std::fs::write(&file, "user-groups: {managers: {permission-sets: [{id: care}]}}").unwrap();
-    let error = run(&fake, &format!("apply {}", file.display())).stderr;
+    let error = run(&fake, &format!("policy apply {}", file.display())).stderr;
     assert!(error.contains("user-groups.managers.permission-sets.care"), "{error}");
 }
 
@@ -97,7 +94,7 @@ fn whoami_lists_a_loan_with_its_sets_and_rules() {
     let fake = acme(ClusterVersion::V4);
     for line in [
         ASSIGN,
-        "rule set till --group Managers --allow refund/issue",
+        "rule create till --group Managers --allow refund/issue",
         "user create kim --place store:east-1",
         "user-group members add Managers kim --place store:north-7",
         "credential create user kim-1 --user kim",

@@ -47,23 +47,23 @@ fn ac_13_an_entity_a_control_and_a_group_open_something_to_a_user() {
     all(
         &fake,
         &[
-            "entity create warranty --name Warranties",
-            "scope create orders.approve --description 'large orders'",
+            "access-control entity create warranty --name Warranties",
+            "access-control scope create orders.approve --description 'large orders'",
             "access-control create 'Warranty desk' --scope warranty.warranty_manage",
             "access-control edit 'Warranty desk' --add-scope orders.approve",
             "user-group create 'Service desk' --description returns",
             "user-group controls add 'Service desk' 'Warranty desk' --place zone:north",
             "user create bob --name 'Bob Hale' --email bob@acme.example --place org",
             "user-group members add 'Service desk' bob --until 7d",
-            "entity show warranty",
-            "scope show warranty.warranty_read",
+            "access-control entity show warranty",
+            "access-control scope show warranty.warranty_read",
             "access-control show warranty-desk",
             "user-group show 'Service desk'",
             "user show bob",
         ],
     );
-    assert_eq!(listed(&fake, "entity list", "id"), ["warranty"]);
-    assert_eq!(listed(&fake, "scope list warranty.", "id").len(), 4);
+    assert_eq!(listed(&fake, "access-control entity list", "id"), ["warranty"]);
+    assert_eq!(listed(&fake, "access-control scope list warranty.", "id").len(), 4);
     assert_eq!(listed(&fake, "user-group list", "members_total"), ["1"]);
     let group = bailiwick(&fake, "--org acme user-group show 'Service desk'");
     assert!(
@@ -74,26 +74,22 @@ fn ac_13_an_entity_a_control_and_a_group_open_something_to_a_user() {
 
     // AC-22: a right that is restricted to places is reported with these places, and isn't held
     // elsewhere.
-    let read =
-        bailiwick(&fake, "--org acme check --subject user:bob --entity warranty --do read --json");
+    let read = bailiwick(&fake, "--org acme check user:bob read entity:warranty --json");
     assert_eq!(
         (read.exit, read.field("obligations"), read.field("places")),
         (Exit::Done, r#"["places"]"#.to_owned(), r#"["zone:north"]"#.to_owned())
     );
-    let text =
-        bailiwick(&fake, "--org acme explain --subject user:bob --scope warranty.warranty_read");
+    let text = bailiwick(&fake, "--org acme explain user:bob warranty.warranty_read");
     assert!(
         text.stdout.contains("obligations: places") && text.stdout.contains("only at: zone:north"),
         "{}",
         text.stdout
     );
-    let there = bailiwick(
-        &fake,
-        "--org acme check --subject user:bob --entity warranty --do manage --place store:north-7",
-    );
+    let there =
+        bailiwick(&fake, "--org acme check user:bob manage entity:warranty --place store:north-7");
     let elsewhere = bailiwick(
         &fake,
-        "--org acme check --subject user:bob --entity warranty --do manage --place store:east-1 --json",
+        "--org acme check user:bob manage entity:warranty --place store:east-1 --json",
     );
     assert_eq!(
         (there.exit, elsewhere.exit, elsewhere.field("reason").as_str()),
@@ -112,7 +108,7 @@ fn ac_13_an_entity_a_control_and_a_group_open_something_to_a_user() {
 
     refused(&fake, "access-control remove 'Warranty desk'", "control_assigned");
     let forced =
-        bailiwick(&fake, "--org acme preview access-control remove 'Warranty desk' --force");
+        bailiwick(&fake, "--org acme --dry-run access-control remove 'Warranty desk' --force");
     assert!(
         forced.exit == Exit::Done && forced.stdout.contains("- access-control:"),
         "{}{}",
@@ -178,19 +174,11 @@ fn um_8_a_set_holds_where_it_is_assigned_and_um_22_goes_once_nobody_has_it() {
         ],
     );
     let check = |place: &str| {
-        bailiwick(
-            &fake,
-            &format!(
-                "--org acme check --subject user:bob --module {written} --do view --place {place}"
-            ),
-        )
-        .exit
+        bailiwick(&fake, &format!("--org acme check user:bob {written}=view --place {place}")).exit
     };
     let told = bailiwick(
         &fake,
-        &format!(
-            "--org acme explain --subject user:bob --module {written} --do view --place store:north-7"
-        ),
+        &format!("--org acme explain user:bob {written}=view --place store:north-7"),
     );
     assert_eq!(
         (check("store:north-7"), check("store:east-1")),
@@ -228,7 +216,7 @@ fn um_8_a_set_holds_where_it_is_assigned_and_um_22_goes_once_nobody_has_it() {
         ("Robert".to_owned(), "Dale".to_owned())
     );
     assert_eq!(bailiwick(&fake, "--org acme user edit bob").exit, Exit::Usage);
-    all(&fake, &["suspend user bob", "resume user bob", "user remove bob"]);
+    all(&fake, &["user suspend bob", "resume user bob", "user remove bob"]);
     assert_eq!(bailiwick(&fake, "--org acme user show bob").exit, Exit::Failed);
 }
 
@@ -249,12 +237,7 @@ fn app_12_an_application_has_a_key_that_is_shown_once() {
     let key = seen.field("key");
     assert!(seen.exit == Exit::Done && key.starts_with("bw_"), "{}{}", seen.stdout, seen.stderr);
     let call = |method: &str, path: &str| {
-        bailiwick(
-            &fake,
-            &format!(
-                "--org acme check --subject application:erp --action {method} --resource {path} --json"
-            ),
-        )
+        bailiwick(&fake, &format!("--org acme check application:erp {method} {path} --json"))
     };
     let export = call("POST", "/ccadmin/v1/exportProcess");
     assert_eq!(
@@ -275,17 +258,17 @@ fn app_12_an_application_has_a_key_that_is_shown_once() {
             "application roles set erp",
             "application roles add erp exporter --until 30d",
             "application edit erp --source catalogue --external",
-            "suspend application erp",
+            "application suspend erp",
         ],
     );
     assert_eq!(listed(&fake, "application list", "status"), ["inactive"]);
     refused(
         &fake,
-        "endpoint-privilege create endpoint.ccadmin.getSites",
+        "role endpoint-privilege create endpoint.ccadmin.getSites",
         "endpoint_privilege_readonly",
     );
     assert!(listed(&fake, "role privileges endpoint.", "id").len() >= 8);
-    all(&fake, &["resume application erp"]);
+    all(&fake, &["application resume erp"]);
 
     // APP-17: with its key it sees what it holds, and by which role.
     let credential = Secret::TokenHash(Token::parse(&fresh).expect("a token").hash());
@@ -330,7 +313,7 @@ fn assert_keys_are_not_listed(fake: &Fake, keys: [&str; 2]) {
 #[test]
 fn app_12_a_key_is_not_printed_in_a_preview_or_if_it_goes_to_a_file() {
     let fake = Fake::acme();
-    let preview = bailiwick(&fake, "--org acme preview application register crm");
+    let preview = bailiwick(&fake, "--org acme --dry-run application register crm");
     assert!(
         preview.exit == Exit::Done && !preview.stdout.contains("bw_"),
         "{}{}",
@@ -378,7 +361,7 @@ fn whoami_names_every_credential_that_signs_in_as_the_caller() {
 fn who_can_and_what_can_are_complete_over_pages() {
     let fake = Fake::acme();
     all(&fake, &["till create north-8/t1", "till create east-1/t1", "entity create warranty"]);
-    let who = bailiwick(&fake, "--org acme who-can --action post --resource /v2/customers --json");
+    let who = bailiwick(&fake, "--org acme who-can post /v2/customers --json");
     let rows = who.json().get("rows").and_then(Value::as_array).cloned().expect("rows");
     let subjects: Vec<&str> = rows.iter().filter_map(|row| row.get("subject")?.as_str()).collect();
     // Stores get the same decision as their tills.
@@ -395,32 +378,30 @@ fn who_can_and_what_can_are_complete_over_pages() {
         ]
     );
     assert_eq!(who.json().pointer("/totals/till"), Some(&3.into()));
-    let first =
-        bailiwick(&fake, "--org acme who-can --action post --resource /v2/customers --limit 3");
+    let first = bailiwick(&fake, "--org acme who-can post /v2/customers --limit 3");
     assert!(
         first.stdout.lines().count() == 4 && first.stderr.contains("3 of 7"),
         "{}{}",
         first.stdout,
         first.stderr
     );
-    let tills =
-        bailiwick(&fake, "--org acme who-can --action post --resource /v2/customers --kind till");
+    let tills = bailiwick(&fake, "--org acme who-can post /v2/customers --kind till");
     assert!(
         tills.stdout.lines().count() == 4 && !tills.stdout.contains("user:"),
         "{}",
         tills.stdout
     );
-    let what = bailiwick(&fake, "--org acme what-can --subject till:north-7/t1");
+    let what = bailiwick(&fake, "--org acme what-can till:north-7/t1");
     assert!(
         what.stdout.contains("/v2/customers") && !what.stdout.contains("obligations"),
         "{}",
         what.stdout
     );
-    let nodes = bailiwick(&fake, "--org acme what-can --subject user:ada --navigation");
+    let nodes = bailiwick(&fake, "--org acme what-can user:ada --navigation");
     assert!(nodes.stdout.contains("warranty") && nodes.stdout.contains("full"), "{}", nodes.stdout);
     assert_eq!(bailiwick(&fake, "--org acme who-can").exit, Exit::Usage);
-    assert_eq!(bailiwick(&fake, "--org acme who-can --module X --do dance").exit, Exit::Usage);
-    assert_eq!(bailiwick(&fake, "--org acme what-can --subject nobody:ada").exit, Exit::Usage);
+    assert_eq!(bailiwick(&fake, "--org acme who-can X=dance").exit, Exit::Usage);
+    assert_eq!(bailiwick(&fake, "--org acme what-can nobody:ada").exit, Exit::Usage);
 }
 
 /// Who may do something at one place, and which rights a user has there. An access control for
@@ -433,7 +414,7 @@ fn ac_22_um_2_questions_about_one_place() {
         &[
             "till create north-8/t1",
             "till create east-1/t1",
-            "entity create warranty",
+            "access-control entity create warranty",
             "access-control create Desk --scope warranty.warranty_manage",
             "user-group create Desk",
             "user-group controls add Desk Desk --place store:east-1",
@@ -443,11 +424,9 @@ fn ac_22_um_2_questions_about_one_place() {
             "user-group members add Desk lee",
         ],
     );
-    let who = bailiwick(
-        &fake,
-        "--org acme who-can --action post --resource /v2/customers --place store:north-8 --json",
-    )
-    .json();
+    let who =
+        bailiwick(&fake, "--org acme who-can post /v2/customers --place store:north-8 --json")
+            .json();
     let subjects: Vec<&str> = who
         .pointer("/rows")
         .and_then(Value::as_array)
@@ -458,7 +437,7 @@ fn ac_22_um_2_questions_about_one_place() {
     assert_eq!(subjects, ["user:ada", "store:north-8", "till:north-8/t1"]);
     // Lee may do both at one store. Mia's own places exclude that store.
     for scope in ["warranty.warranty_manage", "warranty.warranty_read"] {
-        let seen = bailiwick(&fake, &format!("--org acme who-can --scope {scope}"));
+        let seen = bailiwick(&fake, &format!("--org acme who-can {scope}"));
         let lee = seen.stdout.lines().find(|line| line.starts_with("user:lee")).unwrap_or_default();
         assert!(
             lee.contains("store:east-1  Desk (access control) via Desk (user group)"),
@@ -470,10 +449,10 @@ fn ac_22_um_2_questions_about_one_place() {
     assert!(!scopes.stdout.contains("warranty"), "{}", scopes.stdout);
     let why = bailiwick(
         &fake,
-        "--org acme explain --subject user:mia --scope warranty.warranty_manage --place store:east-1",
+        "--org acme explain user:mia warranty.warranty_manage --place store:east-1",
     );
     assert!(
-        why.exit == Exit::Denied && why.stdout.contains("`user:mia` may act only at zone:north"),
+        why.exit == Exit::Denied && why.stdout.contains("user:mia may act only at zone:north"),
         "{}{}",
         why.stdout,
         why.stderr
@@ -494,7 +473,7 @@ fn two_subjects_are_compared_thing_by_thing() {
             "user sets add ann Looking --place zone:north --until 2030-01-01",
         ],
     );
-    let seen = bailiwick(&fake, "--org acme compare user:bob user:ann");
+    let seen = bailiwick(&fake, "--org acme policy compare user:bob user:ann");
     assert_eq!(seen.exit, Exit::Done, "{}", seen.stderr);
     let line = |name: &str| {
         seen.stdout
@@ -515,7 +494,7 @@ fn two_subjects_are_compared_thing_by_thing() {
         seen.stdout
     );
     assert!(seen.stderr.contains("2 differ"), "{}", seen.stderr);
-    let json = bailiwick(&fake, "--org acme compare user:bob user:ann --json").json();
+    let json = bailiwick(&fake, "--org acme policy compare user:bob user:ann --json").json();
     assert_eq!(
         json.pointer("/differences/0/name").and_then(Value::as_str),
         Some("Insights+/Reports:create"),
@@ -528,22 +507,22 @@ fn two_subjects_are_compared_thing_by_thing() {
         "{json}"
     );
 
-    let same = bailiwick(&fake, "--org acme compare user:bob user:bob");
+    let same = bailiwick(&fake, "--org acme policy compare user:bob user:bob");
     assert!(
         same.exit == Exit::Done && same.stdout.is_empty() && same.stderr.contains("no difference"),
         "{}{}",
         same.stdout,
         same.stderr
     );
-    all(&fake, &["suspend user bob"]);
-    let closed = bailiwick(&fake, "--org acme compare user:bob user:ada");
+    all(&fake, &["user suspend bob"]);
+    let closed = bailiwick(&fake, "--org acme policy compare user:bob user:ada");
     assert!(
         closed.stdout.contains("user:bob has no access: subject_inactive"),
         "{}",
         closed.stdout
     );
-    assert_eq!(bailiwick(&fake, "--org acme compare user:bob").exit, Exit::Usage);
-    assert_eq!(bailiwick(&fake, "--org acme compare user:bob nobody:ada").exit, Exit::Usage);
+    assert_eq!(bailiwick(&fake, "--org acme policy compare user:bob").exit, Exit::Usage);
+    assert_eq!(bailiwick(&fake, "--org acme policy compare user:bob nobody:ada").exit, Exit::Usage);
 }
 
 #[test]
@@ -560,12 +539,12 @@ fn settings_break_glass_and_the_catalogue() {
     assert!(bailiwick(&fake, "--org acme org settings").stdout.contains("Ada"));
 
     assert_eq!(
-        bailiwick(&fake, "--org acme break-glass north-7 --group Admin --for 2h").exit,
+        bailiwick(&fake, "--org acme access-group break-glass north-7 --group Admin --for 2h").exit,
         Exit::Usage
     );
     let broken = bailiwick(
         &fake,
-        "--org acme preview break-glass north-7 --group Admin --for 2h --reason fire",
+        "--org acme --dry-run access-group break-glass north-7 --group Admin --for 2h --reason fire",
     );
     assert!(
         broken.exit == Exit::Done && broken.stdout.contains("break-glass:north-7"),
@@ -574,11 +553,11 @@ fn settings_break_glass_and_the_catalogue() {
         broken.stderr
     );
 
-    let shown = bailiwick(&fake, "catalogue show");
+    let shown = bailiwick(&fake, "cluster catalogue show");
     let file = fake.jobs.path().join("catalogue.json");
     std::fs::write(&file, &shown.stdout).expect("written");
     let version = fake.state.borrow().platform.version;
-    let applied = bailiwick(&fake, &format!("catalogue apply {}", file.display()));
+    let applied = bailiwick(&fake, &format!("cluster catalogue apply {}", file.display()));
     assert_eq!(
         (applied.exit, fake.state.borrow().platform.version),
         (Exit::Done, version + 1),
@@ -587,7 +566,7 @@ fn settings_break_glass_and_the_catalogue() {
         applied.stderr
     );
     std::fs::write(&file, "{}").expect("written");
-    let wrong = bailiwick(&fake, &format!("catalogue apply {}", file.display()));
+    let wrong = bailiwick(&fake, &format!("cluster catalogue apply {}", file.display()));
     assert!(
         wrong.exit == Exit::Failed && wrong.stderr.contains("invalid catalogue"),
         "{}",
@@ -599,9 +578,9 @@ fn settings_break_glass_and_the_catalogue() {
 fn issuers_are_set_listed_and_removed() {
     let fake = Fake::acme();
     let set = |more: &str| {
-        format!("issuer set login --issuer https://login.example.com/ --audience api {more}")
+        format!("org issuer set login --issuer https://login.example.com/ --audience api {more}")
     };
-    let none = bailiwick(&fake, "--org acme issuer list");
+    let none = bailiwick(&fake, "--org acme org issuer list");
     assert!(
         none.exit == Exit::Done && none.stderr.contains("no trusted issuers"),
         "{}{}",
@@ -613,14 +592,14 @@ fn issuers_are_set_listed_and_removed() {
         &format!("--org acme {}", set("--user email --keys https://login.example.com/jwks.json")),
     );
     assert!(
-        refused.exit == Exit::Failed && refused.stderr.contains("catalogue allow-host"),
+        refused.exit == Exit::Failed && refused.stderr.contains("cluster catalogue allow-host"),
         "{}",
         refused.stderr
     );
     all(
         &fake,
         &[
-            "catalogue allow-host login.example.com",
+            "cluster catalogue allow-host login.example.com",
             &set("--user email --keys https://login.example.com/jwks.json"),
         ],
     );
@@ -645,7 +624,7 @@ fn issuers_are_set_listed_and_removed() {
         private.stderr
     );
     keys("");
-    let previewed = bailiwick(&fake, &format!("--org acme preview {by_file}"));
+    let previewed = bailiwick(&fake, &format!("--org acme --dry-run {by_file}"));
     assert!(
         previewed.stdout.contains("till:{store}/{till}")
             || previewed.stderr.contains("till:{store}/{till}"),
@@ -654,13 +633,13 @@ fn issuers_are_set_listed_and_removed() {
         previewed.stderr
     );
     all(&fake, &[&by_file]);
-    let listed = bailiwick(&fake, "--org acme issuer list --json").json();
+    let listed = bailiwick(&fake, "--org acme org issuer list --json").json();
     assert_eq!(
         listed.pointer("/items/0/names").and_then(Value::as_str),
         Some("till:{store}/{till}"),
         "{listed}"
     );
-    all(&fake, &["issuer remove login"]);
+    all(&fake, &["org issuer remove login"]);
     assert_eq!(
         bailiwick(&fake, &format!("--org acme {}", set("--keys jwks.json"))).exit,
         Exit::Usage,
@@ -674,7 +653,7 @@ fn an_endpoint_has_other_ways_in_than_its_resource() {
     all(
         &fake,
         &[
-            "entity create warranty",
+            "access-control entity create warranty",
             "endpoint create GET /warranty/claims --scopes warranty.warranty_read,warranty.warranty_manage --all-scopes",
             "endpoint create GET /v2/health --open",
         ],
@@ -693,10 +672,7 @@ fn an_endpoint_has_other_ways_in_than_its_resource() {
             .field("all_scopes"),
         "false"
     );
-    let open = bailiwick(
-        &fake,
-        "--org acme check --subject till:north-7/t1 --action GET --resource /v2/health --json",
-    );
+    let open = bailiwick(&fake, "--org acme check till:north-7/t1 GET /v2/health --json");
     assert_eq!((open.exit, open.field("reason").as_str()), (Exit::Done, "permit_open"));
 }
 

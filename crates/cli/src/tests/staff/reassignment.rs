@@ -22,9 +22,8 @@ fn staffed(version: ClusterVersion) -> Fake {
 }
 
 fn may_edit(fake: &Fake, user: &str, store: &str) -> bool {
-    let module = "--module 'Member Care/Customer Profile' --do edit";
-    run(fake, &format!("check --subject user:{user} {module} --place store:{store}")).exit
-        == Exit::Done
+    let module = "'Member Care/Customer Profile=edit'";
+    run(fake, &format!("check user:{user} {module} --place store:{store}")).exit == Exit::Done
 }
 
 fn listed(fake: &Fake, selector: &str) -> Vec<String> {

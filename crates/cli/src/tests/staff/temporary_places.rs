@@ -30,7 +30,7 @@ fn temporary_places(fake: &Fake) -> Value {
 #[test]
 fn the_warning_offers_the_flag_and_the_place_is_shown_but_not_exported() {
     let fake = acme(ClusterVersion::V3);
-    for line in [format!("preview {ASSIGN}"), ASSIGN.to_owned()] {
+    for line in [format!("--dry-run {ASSIGN}"), ASSIGN.to_owned()] {
         assert!(done(&fake, &line).stderr.contains("--widen-places"), "{line}");
     }
     assert_eq!(temporary_places(&fake), json!([]));

@@ -82,7 +82,7 @@ impl Bench {
     async fn hire(&self, shell: &Shell) {
         shell.output(&format!(
             "operator --org {ORG} user-group create Cashiers
-            operator --org {ORG} rule set small --group Cashiers --allow refund/issue \
+            operator --org {ORG} rule create small --group Cashiers --allow refund/issue \
                 --if 'resource.amount in 0..50'"
         ));
 

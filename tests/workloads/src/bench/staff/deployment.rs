@@ -54,7 +54,7 @@ impl Deployment {
     pub async fn load(&self) -> Result<Cost, String> {
         let text = format!("{:#}", self.retailer.policy_file());
         let file = write_file(&self.cluster, "retailer.json", &text)?;
-        let (cost, _) = self.measure_text(&["apply", &file]).await?;
+        let (cost, _) = self.measure_text(&["policy", "apply", &file]).await?;
 
         let everyone = self.json(&["user-group", "show", "everyone"])?;
         verify("users", count(&everyone["members_total"])?, self.retailer.users)?;
@@ -65,7 +65,8 @@ impl Deployment {
     pub fn load_without_users(&self) -> Result<(), String> {
         let mut policy = self.retailer.policy_file();
         policy.as_object_mut().and_then(|sections| sections.remove("users"));
-        self.text(&["apply", &self.write_file("retailer.json", &format!("{policy:#}"))?]).map(drop)
+        self.text(&["policy", "apply", &self.write_file("retailer.json", &format!("{policy:#}"))?])
+            .map(drop)
     }
 
     pub fn write_file(&self, name: &str, text: &str) -> Result<String, String> {

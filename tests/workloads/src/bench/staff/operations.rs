@@ -100,7 +100,7 @@ async fn connect(node: &Deployment) -> Result<Cost, String> {
 
 async fn preview_member(node: &Deployment) -> Result<Cost, String> {
     let clerk = node.retailer.clerk_at(4);
-    let args = ["preview", "user-group", "members", "add", "supervisors", &clerk];
+    let args = ["--dry-run", "user-group", "members", "add", "supervisors", &clerk];
     let (cost, preview) = node.measure_json(&args).await?;
 
     verify("gains", affected(&preview, "gained")?, [format!("user:{clerk}")])?;
@@ -123,7 +123,7 @@ async fn move_user(node: &Deployment, run: usize) -> Result<Cost, String> {
 
 /// The store would pass from one area manager to another.
 async fn preview_store_move(node: &Deployment) -> Result<Cost, String> {
-    let args = ["preview", "store", "edit", "s5", "--zone", "z1"];
+    let args = ["--dry-run", "store", "edit", "s5", "--zone", "z1"];
     let (cost, preview) = node.measure_json(&args).await?;
 
     verify("gains", affected(&preview, "gained")?, ["user:m1"])?;
@@ -132,7 +132,7 @@ async fn preview_store_move(node: &Deployment) -> Result<Cost, String> {
 }
 
 async fn who_can_store(node: &Deployment) -> Result<Cost, String> {
-    let args = ["who-can", "--scope", "payout.high", "--place", "store:s0"];
+    let args = ["who-can", "payout.high", "--place", "store:s0"];
     let (cost, holders) = node.measure_json(&args).await?;
 
     let rows = list(&holders["rows"])?;
@@ -142,7 +142,7 @@ async fn who_can_store(node: &Deployment) -> Result<Cost, String> {
 }
 
 async fn matrix_store(node: &Deployment) -> Result<Cost, String> {
-    let args = ["matrix", "users", "--place", "store:s0", "--granted-only"];
+    let args = ["policy", "matrix", "users", "--place", "store:s0", "--granted-only"];
     let (cost, matrix) = node.measure_json(&args).await?;
 
     verify("users", list(&matrix["columns"])?.len(), node.retailer.users_at_first_store())?;
@@ -175,10 +175,10 @@ async fn suspend_at_follower(node: &Deployment, key: Token) -> Result<Cost, Stri
 
     let clerk = node.retailer.clerk_at(0);
     let meter = Meter::start(node.pid).await?;
-    node.text(&["suspend", "user", &clerk])?;
+    node.text(&["user", "suspend", &clerk])?;
     let update = upstream.poll(&poll).await;
     let cost = meter.stop().await;
-    node.text(&["resume", "user", &clerk])?;
+    node.text(&["user", "resume", &clerk])?;
 
     let update = update.map_err(|error| error.to_string())?;
     verify("suspended users in the copy", suspended_users(update)?, [clerk])?;
@@ -198,7 +198,7 @@ async fn describe_group(node: &Deployment, run: usize) -> Result<Cost, String> {
 /// Previews a refund limit for managers that is higher than any that `confirm_limit` sets.
 async fn preview_limit(node: &Deployment, run: usize) -> Result<Cost, String> {
     let limit = format!("resource.amount <= {}", 1_000 + run);
-    let args = ["preview", "rule", "edit", "office-refund", "--if", &limit, "--if", MFA];
+    let args = ["--dry-run", "rule", "edit", "office-refund", "--if", &limit, "--if", MFA];
     let (cost, preview) = node.measure_json(&args).await?;
 
     let mut subjects = 0;
@@ -232,7 +232,7 @@ async fn confirm_limit(node: &Deployment, run: usize) -> Result<Cost, String> {
 /// Every user and the owner can issue a refund up to some limit.
 async fn who_can_page(node: &Deployment) -> Result<Cost, String> {
     let limit = PAGE_ROWS.to_string();
-    let args = ["who-can", "--table", "refund", "--do", "issue", "--limit", &limit];
+    let args = ["who-can", "refund/issue", "--limit", &limit];
     let (cost, holders) = node.measure_json(&args).await?;
 
     verify("rows", list(&holders["rows"])?.len(), PAGE_ROWS)?;
@@ -241,7 +241,8 @@ async fn who_can_page(node: &Deployment) -> Result<Cost, String> {
 }
 
 async fn matrix_csv(node: &Deployment) -> Result<Cost, String> {
-    let (cost, text) = node.measure_text(&["matrix", "users", "--granted-only", "--csv"]).await?;
+    let (cost, text) =
+        node.measure_text(&["policy", "matrix", "users", "--granted-only", "--csv"]).await?;
 
     // Three columns name the permission set, and every user has one more.
     let (rows, columns) = csv_size(&text)?;
@@ -251,7 +252,7 @@ async fn matrix_csv(node: &Deployment) -> Result<Cost, String> {
 }
 
 async fn who_can_csv(node: &Deployment) -> Result<Cost, String> {
-    let (cost, text) = node.measure_text(&["who-can", "--scope", "payout.low", "--csv"]).await?;
+    let (cost, text) = node.measure_text(&["who-can", "payout.low", "--csv"]).await?;
 
     // A holder has a row for each place.
     let (rows, _) = csv_size(&text)?;
@@ -266,7 +267,7 @@ async fn export(node: &Deployment) -> Result<Cost, String> {
 }
 
 async fn lint(node: &Deployment) -> Result<Cost, String> {
-    let (cost, findings) = node.measure_json(&["lint"]).await?;
+    let (cost, findings) = node.measure_json(&["policy", "lint"]).await?;
     verify("findings", count(&findings["counts"]["lower_limit_missing"])?, 2_usize)?;
     Ok(cost)
 }

@@ -6,7 +6,7 @@ use bailiwick_policy::place::Place;
 use bailiwick_policy::report::actions::{ActionRight, LimitPlace};
 
 use super::{MATRIX, Selection, matrix, selected};
-use crate::cli::args::{ActionsVerb, AnyMatrix, EntityVerb, parse_amount};
+use crate::cli::args::{ActionsVerb, AnyMatrix, ControlVerb, EntityVerb, PolicyVerb, parse_amount};
 use crate::console::effect::Effects;
 use crate::console::places;
 use crate::console::screens::prelude::*;
@@ -80,10 +80,13 @@ pub(super) fn export(model: &mut Model, _: &mut Effects) {
     let note = "The file has all actions and places. An existing file is never overwritten.";
     let lines = [(fields::NEW_FILE.flag("--out"), "limits.csv")];
     let build = |[file]: [FormEntry; 1]| {
-        Ok(Subcommand::Matrix(AnyMatrix::Actions { out: Some(file.required()?.into()) }))
+        Ok(Subcommand::Policy(PolicyVerb::Matrix(AnyMatrix::Actions {
+            out: Some(file.required()?.into()),
+        })))
     };
 
-    Form::command("Save the limits as CSV", note, &["matrix", "actions"], lines, build).open(model);
+    Form::command("Save the limits as CSV", note, &["policy", "matrix", "actions"], lines, build)
+        .open(model);
 }
 
 /// Calls `open` with the rule behind a right, if the rules are loaded.
@@ -205,7 +208,7 @@ fn edit_row(model: &mut Model, right: &ActionRight) {
     let build = move |lines: [FormEntry; ROW_LINES]| {
         let require = lines.into_iter().filter_map(|line| line.text).collect();
         let edit = ActionsVerb::Edit { entity: entity.clone(), row, require };
-        Ok(Subcommand::Entity(EntityVerb::Actions(edit)))
+        Ok(Subcommand::AccessControl(ControlVerb::Entity(EntityVerb::Actions(edit))))
     };
 
     let tests = split_tests(&right.conditions);
@@ -215,7 +218,14 @@ fn edit_row(model: &mut Model, right: &ActionRight) {
 
     let title = format!("Limits of {} {}", right.action, right.entity);
     let note = "All conditions must hold. They apply to everyone who has this row.";
-    let words = ["entity", "actions", "edit", right.entity.as_str(), &format!("--row={row}")];
+    let words = [
+        "access-control",
+        "entity",
+        "actions",
+        "edit",
+        right.entity.as_str(),
+        &format!("--row={row}"),
+    ];
     Form::command(title, note, &words, lines, build).open(model);
 }
 

@@ -3,7 +3,7 @@
 use bailiwick_policy::report::matrix::MatrixKind;
 
 use super::pane;
-use crate::cli::args::{AnyMatrix, MatrixFlags, MatrixVerb};
+use crate::cli::args::{AnyMatrix, MatrixFlags, MatrixVerb, PolicyVerb};
 use crate::console::built_ins;
 use crate::console::effect::Effects;
 use crate::console::screens::prelude::*;
@@ -25,7 +25,9 @@ pub fn open(model: &mut Model, _: &mut Effects) {
 
     let build = move |[file]: [FormEntry; 1]| {
         let flags = MatrixFlags { out: Some(file.required()?.into()), ..flags.clone() };
-        Ok(Subcommand::Matrix(AnyMatrix::Grants(Box::new(MatrixVerb::new(kind, flags)))))
+        Ok(Subcommand::Policy(PolicyVerb::Matrix(AnyMatrix::Grants(Box::new(MatrixVerb::new(
+            kind, flags,
+        ))))))
     };
     let lines = [(fields::NEW_FILE.flag("--out"), file.as_str())];
     Form::command("Save the matrix as CSV", note, &words, lines, build).open(model);
@@ -67,7 +69,7 @@ fn subcommand(kind: MatrixKind) -> &'static [&'static str] {
 }
 
 fn words(kind: MatrixKind, flags: &MatrixFlags) -> Vec<String> {
-    let mut words = vec!["matrix".to_owned()];
+    let mut words = vec!["policy".to_owned(), "matrix".to_owned()];
     words.extend(subcommand(kind).iter().map(|word| (*word).to_owned()));
     for (flag, terms) in [("--rows", &flags.rows), ("--columns", &flags.columns)] {
         if !terms.is_empty() {

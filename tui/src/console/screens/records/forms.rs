@@ -1,6 +1,7 @@
 //! Forms and commands about the selected record.
 
 use super::attached;
+use crate::console::command_line::command_path;
 use crate::console::screens::marks;
 use crate::console::screens::prelude::*;
 use crate::show;
@@ -31,7 +32,7 @@ pub fn create<const N: usize>(
 ) {
     let noun = model.view.screen().noun;
     let title = format!("New {}", noun.replace('-', " "));
-    Form::command(title, note, &[noun, "create"], lines, build).open(model);
+    Form::command(title, note, &command_path(noun, "create"), lines, build).open(model);
 }
 
 /// Opens a form about the record under the cursor. `build` also receives the record's key.

@@ -678,7 +678,7 @@ fn keys_on_the_pending_screen_wait_for_a_change_being_staged_but_not_for_an_expo
     quickly(&mut driver, "enter d");
     assert!(driver.model.stage.edits.is_empty(), "{}", driver.screen());
     driver.settle();
-    driver.press("2 A p !").type_text("suspend store north-8");
+    driver.press("2 A p !").type_text("store suspend north-8");
     quickly(&mut driver, "enter d");
     assert_eq!(driver.model.stage.edits.len(), 1, "the key may be for the other one");
     driver.wait(1_500);

@@ -364,7 +364,7 @@ fn the_apply_key_proposes_the_change_if_the_org_requires_approval() {
     );
     let screen = driver.screen();
     assert!(
-        screen.contains("awaiting approval: ") && !screen.contains("bailiwick approve"),
+        screen.contains("awaiting approval: ") && !screen.contains("bailiwick proposal approve"),
         "{screen}"
     );
 }
@@ -772,7 +772,7 @@ fn the_equivalent_command_of_each_screen_parses() {
     let target = ObjectId::Org(org());
     assert_eq!(
         crate::cli::to_words(&Command::Suspend { target }),
-        Some(["suspend", "org", ORG].map(str::to_owned).to_vec())
+        Some(["org", "suspend", ORG].map(str::to_owned).to_vec())
     );
 }
 

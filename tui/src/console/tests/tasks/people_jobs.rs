@@ -53,8 +53,8 @@ fn signed_in(user: &str) -> Driver {
         "user-group members add Managers tess",
         "user-group members add Admins nora",
         "user-group may-assign add Admins Cashiers Managers",
-        "rule set small --group Cashiers --allow refund/issue --if 'resource.amount in 0..50'",
-        "rule set large --group Managers --allow refund/issue --if 'resource.amount in 0..500'",
+        "rule create small --group Cashiers --allow refund/issue --if 'resource.amount in 0..50'",
+        "rule create large --group Managers --allow refund/issue --if 'resource.amount in 0..500'",
         &format!("credential create user {user} --user {user}"),
     ] {
         run(&world, line);
@@ -67,9 +67,8 @@ fn may_refund(driver: &Driver, days: u64, user: &str, store: &str, amount: u32) 
     let world = driver.world.copy().acting_as(id("operator-1")).later(days * DAY_MS);
     world.apply_time_limits();
 
-    let action = format!("--table refund --do issue --property resource.amount={amount}");
-    run(&world, &format!("check --subject user:{user} --place store:{store} {action}"))
-        == Exit::Done
+    let action = format!("refund/issue resource.amount={amount}");
+    run(&world, &format!("check user:{user} --place store:{store} {action}")) == Exit::Done
 }
 
 fn users(driver: &Driver, ids: &[&str]) -> Vec<User> {

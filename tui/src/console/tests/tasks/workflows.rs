@@ -790,15 +790,18 @@ fn a_typed_command_does_not_overwrite_an_existing_file() {
 #[test]
 fn command_lines_that_the_console_cannot_run_are_refused() {
     let refused = [
-        ("bailiwick --profile staging default set Instore", "--profile cannot be used here"),
         (
-            "default set Instore --request-id 01HF7YAT00ABCDEFGHJKMNPQRS",
+            "bailiwick --profile staging access-group default set Instore",
+            "--profile cannot be used here",
+        ),
+        (
+            "access-group default set Instore --request-id 01HF7YAT00ABCDEFGHJKMNPQRS",
             "--request-id cannot be used here",
         ),
-        ("watch", "streaming commands cannot run in the console"),
-        ("denies --follow", "streaming commands cannot run in the console"),
+        ("audit watch", "streaming commands cannot run in the console"),
+        ("audit denies --follow", "streaming commands cannot run in the console"),
         ("audit list --follow", "streaming commands cannot run in the console"),
-        ("apply -", "cannot read from standard input"),
+        ("policy apply -", "cannot read from standard input"),
     ];
     for (line, said) in refused {
         let mut driver = Driver::settled();
@@ -819,7 +822,7 @@ fn a_group_suggested_from_a_log_reports_the_calls_that_it_cannot_permit() {
     let mut driver = Driver::settled();
     driver
         .press("!")
-        .type_text(&format!("suggest access-group --log {} --name Hut --create", log.display()))
+        .type_text(&format!("access-group suggest --log {} --name Hut --create", log.display()))
         .press("enter");
     assert_eq!(driver.model.stage.edits.len(), 1, "{}", driver.screen());
     let told = driver.model.toast.as_ref().map(|toast| toast.text.as_str());
@@ -950,7 +953,7 @@ fn the_create_key_on_a_stores_tills_tab_creates_a_till() {
 #[test]
 fn a_typed_who_can_command_answers_for_an_exact_past_revision() {
     let mut driver = Driver::settled();
-    let who_can = "who-can --action GET --resource /v2/customers/42 --place store:west-7";
+    let who_can = "who-can GET /v2/customers/42 --place store:west-7";
     driver.press("1 !").type_text(&format!("{who_can} --at at_exactly=12")).press("enter");
     assert!(driver.screen().contains("POS (default group)"), "{}", driver.screen());
     driver.press("!").type_text(who_can).press("enter");

@@ -97,8 +97,7 @@ pub const STORE_SELECTOR: FormField = FormField::parsed::<Selector>(
 )
 .extra()
 .flag("--where");
-pub const SUBJECT: FormField =
-    FormField::new("Subject", SUBJECT_HINT, Kind::Subject).flag("--subject");
+pub const SUBJECT: FormField = FormField::new("Subject", SUBJECT_HINT, Kind::Subject);
 pub const UNTIL: FormField = FormField::new(
     "Until",
     "The store's last day (26 March, friday) or a duration (8h, 3mo). Empty means no end.",

@@ -49,7 +49,7 @@ pub fn chain(version: ClusterVersion) -> Fake {
     fake.set_version(version);
     assert_eq!(shelled(&fake, "org create acme --name Acme --owner ada").exit, Exit::Done);
 
-    done(&fake, &format!("apply {}", file(&fake, "chain.yaml", &[POLICY, RULE].concat())));
+    done(&fake, &format!("policy apply {}", file(&fake, "chain.yaml", &[POLICY, RULE].concat())));
     for user in ["ada", "olga", "nora", "max"] {
         done(&fake, &format!("credential create user {user} --user {user}"));
     }

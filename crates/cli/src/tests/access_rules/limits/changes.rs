@@ -205,13 +205,19 @@ fn the_maximum_is_reported_in_limits() {
     let fake = chain(V5);
     let stores = 0..ACTION_RULES_MAX;
     let text: String = stores.clone().map(|n| format!("  s{n}: {{ name: S{n} }}\n")).collect();
-    done(&fake, &format!("apply {}", file(&fake, "stores.yaml", &format!("stores:\n{text}"))));
+    done(
+        &fake,
+        &format!("policy apply {}", file(&fake, "stores.yaml", &format!("stores:\n{text}"))),
+    );
 
     let text: String =
         stores.skip(1).map(|n| format!("    'store:s{n}': [{{ up-to: 20 }}]\n")).collect();
     done(
         &fake,
-        &format!("apply {}", file(&fake, "limits.yaml", &format!("limits:\n  till:\n{text}"))),
+        &format!(
+            "policy apply {}",
+            file(&fake, "limits.yaml", &format!("limits:\n  till:\n{text}"))
+        ),
     );
 
     let line = "rule limit till --place store:s0 --up-to 20";

@@ -134,7 +134,7 @@ fn a_file_that_still_lists_a_converted_copy_is_refused() {
     fake.set_version(V5);
     limit(&fake, "store:york", "--up-to 10");
 
-    assert_fails(&fake, &format!("apply {export}"), Exit::Failed, "list it under `limits`");
+    assert_fails(&fake, &format!("policy apply {export}"), Exit::Failed, "list it under `limits`");
     assert_amounts(&fake, &[("york", 10)]);
 }
 

@@ -12,7 +12,7 @@ use crate::tests::in_acme::{done, run};
 use crate::tests::{Seen, assert_has, file};
 
 fn apply(fake: &Fake, text: &str, flags: &str) -> Seen {
-    run(fake, &format!("apply {} --yes {flags}", file(fake, "policy.yaml", text)))
+    run(fake, &format!("policy apply {} --yes {flags}", file(fake, "policy.yaml", text)))
 }
 
 fn with_limits() -> Fake {

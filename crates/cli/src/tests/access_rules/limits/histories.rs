@@ -313,7 +313,7 @@ impl History {
 
     fn deploy(&mut self, amount: u32) -> Checked {
         let path = file(self.fake(), "rules.yaml", &RULE.replace("50", &amount.to_string()));
-        self.change(&format!("apply {path} --prune --yes"), |oracle| {
+        self.change(&format!("policy apply {path} --prune --yes"), |oracle| {
             (oracle.general, oracle.requires_mfa) = (amount, false);
         })
     }
@@ -329,7 +329,7 @@ impl History {
 
         let today = self.today;
         let flags = if prunes { "--prune --yes" } else { "" };
-        self.change(&format!("apply {path} {flags}"), |oracle| {
+        self.change(&format!("policy apply {path} {flags}"), |oracle| {
             oracle.limits.retain(|old| !prunes && limits.iter().all(|new| new.place != old.place));
             oracle.limits.extend(limits);
             oracle.forget_past(today);
