@@ -8,7 +8,7 @@ use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
 use bailiwick_policy::model::hours::Hours;
 use bailiwick_policy::report::list::{Item, List};
 use bailiwick_policy::stored::Attachment;
-use bailiwick_policy::version::ClusterVersion;
+use bailiwick_policy::version::{ClusterVersion, VersionRange};
 use bailiwick_rpc::api::{
     ApiError, OutcomeReply, PreviewReply, Receipt, RejectionBody, RowFault, SubmitReply,
     SubmitRequest,
@@ -36,8 +36,12 @@ pub trait Reader {
     fn time(&self) -> impl Future<Output = Result<Tick, CallError>>;
 
     /// Returns whether the cluster is at this version or a later one.
-    fn has_version(&self, version: ClusterVersion)
-    -> impl Future<Output = Result<bool, CallError>>;
+    fn has_version(
+        &self,
+        version: ClusterVersion,
+    ) -> impl Future<Output = Result<bool, CallError>> {
+        async move { Ok(version <= VersionRange::SUPPORTED.max) }
+    }
 
     /// Returns whether the caller is an owner or a platform operator.
     fn is_owner(&self) -> impl Future<Output = Result<bool, CallError>>;
@@ -100,11 +104,6 @@ impl CallError {
             Self::NoNode(_) => ApiError::UNAVAILABLE,
             Self::Refused(_) => "refused",
         }
-    }
-
-    /// Whether the call failed because all reachable nodes predate it.
-    pub fn is_unsupported(&self) -> bool {
-        self.code() == ApiError::UNSUPPORTED
     }
 
     /// Whether a retry may succeed soon.

@@ -87,8 +87,7 @@ pub fn parse_duration(text: &str) -> Result<Duration, ParseError> {
 }
 
 /// Parses a duration that is stored in whole seconds. A fraction of a second is refused instead of
-/// being dropped. A bare number means milliseconds, so `60` needs a unit; `30000` is accepted for
-/// released scripts.
+/// being dropped. A bare number means milliseconds, so `60` needs a unit; `30000` is accepted.
 pub fn parse_seconds(text: &str) -> Result<Duration, ParseError> {
     if text.parse::<u64>().is_ok_and(|number| !number.is_multiple_of(1_000)) {
         return Err(ParseError::MissingUnit(text.to_owned()));

@@ -224,7 +224,7 @@ impl<C: Checker> Runner<'_, C> {
                 Ok(check) => {
                     let answer = answers.next().unwrap_or_default();
                     ensure_decided(&answer.reply)?;
-                    test.case.verdict(self.org, check, &answer, findings.next())
+                    test.case.verdict(self.org, check, &answer, findings.next().unwrap_or_default())
                 }
             });
         }

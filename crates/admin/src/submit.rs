@@ -22,7 +22,7 @@ use self::guard::DigestGuard;
 use crate::backend::{CallError, SubmitOutcome, Writer};
 use crate::request_id;
 
-/// Maximum size of one batch of `import` or `apply`. Larger changes are split automatically.
+/// Maximum size of one batch of `import` or `policy apply`. Larger changes are split automatically.
 ///
 /// A log entry holds 1 MiB, including the command's envelope.
 // limits.md: requests

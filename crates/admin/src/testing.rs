@@ -16,7 +16,7 @@ use bailiwick_policy::report::list::{self, Anchor, Item, List, ListQuery};
 use bailiwick_policy::report::preview::preview;
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::Attachment;
-use bailiwick_policy::version::ClusterVersion;
+use bailiwick_policy::version::VersionRange;
 use bailiwick_rpc::api::{
     ApiError, OutcomeReply, PreviewReply, Receipt, RejectionBody, RowFault, SubmitReply,
     SubmitRequest, decode_command,
@@ -63,6 +63,7 @@ impl TestBackend {
         let operator = Secret::TokenHash([1; 32]);
         let init = Command::InitCluster { cluster: "test".into(), operator };
         backend.cluster().execute(Actor::System, base_id(0), init);
+        backend.cluster().state.cluster_version = VersionRange::SUPPORTED.max;
         backend.given(create_org("acme"));
         backend
     }
@@ -199,10 +200,6 @@ impl Reader for TestBackend {
 
     async fn time(&self) -> Result<Tick, CallError> {
         Ok(self.cluster().now())
-    }
-
-    async fn has_version(&self, version: ClusterVersion) -> Result<bool, CallError> {
-        Ok(self.cluster().state.cluster_version >= version)
     }
 
     async fn is_owner(&self) -> Result<bool, CallError> {

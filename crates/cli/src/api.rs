@@ -81,18 +81,6 @@ impl dyn Api {
         let reply = self.call_named(C::NAME, Box::new(request)).await?;
         unpack(C::NAME, reply)
     }
-
-    /// Sends a read that older nodes lack. Returns `None` if all reachable nodes predate it, so that
-    /// the caller can fall back to an older read or a default.
-    pub async fn call_if_supported<C: Call>(
-        &self,
-        request: C,
-    ) -> Result<Option<C::Reply>, CallError> {
-        match self.call(request).await {
-            Err(error) if error.is_unsupported() => Ok(None),
-            reply => reply.map(Some),
-        }
-    }
 }
 
 /// Restores the type of a request or a reply of the read with this name.

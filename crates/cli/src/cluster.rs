@@ -31,7 +31,7 @@ use hashes::HashComparison;
 pub(crate) struct StatusView {
     #[serde(skip)]
     status: ClusterStatus,
-    /// Older nodes do not offer this report, and the status is useful without it.
+    /// The status is useful even if this report cannot be read.
     #[serde(skip)]
     versions: Result<VersionReport, CallError>,
     /// `None` unless the node tells the caller.
@@ -77,17 +77,13 @@ impl From<StatusView> for StatusRecord {
         let report = view.versions.as_ref();
         let record = |status: NodeStatus| {
             let reported = report.ok().and_then(|report| report.build_of(status.id));
-            let mut build = reported.cloned().map(NodeBuild::from).unwrap_or_default();
-            // An older node has its package version only in its status.
-            if build.build.is_none() && !status.version.is_empty() {
-                build.build = Some(status.version.clone());
-            }
+            let build = reported.cloned().map(NodeBuild::from).unwrap_or_default();
             let name = report.ok().and_then(|report| report.name_of(status.id)).map(str::to_owned);
             NodeRecord { name, status, build }
         };
         let nodes = nodes.into_iter().map(record).collect();
         let last_backup = view.last_backup.flatten().map(Timestamp::from);
-        let cluster_version = versions::cluster_version(report);
+        let cluster_version = report.ok().and_then(VersionReport::cluster_version);
         Self { answered_by, cluster_version, nodes, quorum, last_backup, hashes_agree }
     }
 }

@@ -132,8 +132,7 @@ impl Context<'_> {
             return Ok(who.sees_all != Some(false));
         }
 
-        let reply = self.api.call_if_supported(AbilitiesRequest::default()).await?;
-        Ok(reply.is_none_or(|reply| reply.abilities.assignable.is_none()))
+        Ok(self.api.call(AbilitiesRequest::default()).await?.abilities.assignable.is_none())
     }
 
     /// The remark for a list without rows.

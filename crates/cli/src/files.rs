@@ -1,5 +1,5 @@
-//! The subcommands `export org` and `apply`. Both rebuild the organisation's state from its lists,
-//! at one revision.
+//! The subcommands `export org` and `policy apply`. Both rebuild the organisation's state from its
+//! lists, at one revision.
 
 pub(crate) mod diff;
 pub(crate) mod export;
@@ -18,13 +18,12 @@ use bailiwick_admin::yaml::Budget;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
 use bailiwick_policy::impact::Impact;
-use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::{Meta, Scope};
 use bailiwick_policy::report::list::{Item, List};
 use bailiwick_policy::scopes::Tier;
 use bailiwick_policy::state::State;
-use bailiwick_policy::stored::{Delta, Stored};
-use bailiwick_policy::version::{ClusterVersion, Feature};
+use bailiwick_policy::stored::Stored;
+use bailiwick_policy::version::VersionRange;
 use bailiwick_rpc::api::{
     ApiError, At, AttachmentsRequest, HoursFilter, Receipt, RejectionBody, RuleFilter,
 };
@@ -34,7 +33,7 @@ use serde::Serialize;
 use self::export::Exported;
 use crate::api::CallError;
 use crate::args::Apply;
-use crate::context::{Context, attachments, rows, versions};
+use crate::context::{Context, attachments, rows};
 use crate::escape::safe_json;
 use crate::exit::{CliError, Exit};
 use crate::input::document::read_document;
@@ -57,13 +56,7 @@ pub(crate) async fn export(
     let file = new_file::named(file);
     let json = file_format::is_json(file, json, YAML)?;
     let org = context.org().await?;
-    let (mut state, revision) = read_state(context, &org).await?;
-    for version in [ClusterVersion::V5, ClusterVersion::V4] {
-        if versions::has_version(context, version).await? {
-            state.cluster_version = version;
-            break;
-        }
-    }
+    let (state, revision) = read_state(context, &org).await?;
 
     let who = context.api.call(WhoAmIRequest::new()).await?;
     let text = policy_file::export((&who).into(), &state, &org).and_then(|policy| {
@@ -262,46 +255,19 @@ pub(crate) async fn plan(
     let file = policy_file::load(&bytes, Budget::LOCAL).map_err(convert)?;
     let org = context.org().await?;
     let (mut state, revision) = read_state(context, &org).await?;
-    if file.lists_issuers() && versions::has_version_2(context).await? {
-        state.cluster_version = ClusterVersion::V2;
-    }
     // A limit that has expired is not stored, although the file may still list it.
     if file.lists_limits() {
         state.tick = context.now().await?;
     }
     let uncompared = policy_file::uncompared(&file, &state, &org, options.prune);
     let commands = policy_file::plan(file, &state, &org, options).map_err(convert)?;
-    require_support(context, &commands).await?;
     let text = PolicyText { path: path.to_owned(), bytes };
     Ok(Planned { commands, revision, text, uncompared, state })
 }
 
-/// Fails before the first batch if the cluster cannot store an object of a later one.
-pub(crate) async fn require_support(
-    context: &Context<'_>,
-    commands: &[Command],
-) -> Result<(), CliError> {
-    let mut attachment = None;
-    let mut newest = None;
-    for command in commands {
-        let Mutation::Apply { changes, .. } = Mutation::from(command) else { continue };
-        attachment = attachment.or_else(|| changes.iter().find_map(Delta::attachment_key));
-        let features = changes.iter().filter_map(|change| change.after.as_ref()?.feature());
-        newest = Feature::newest(newest.into_iter().chain(features));
-    }
-
-    match (newest, attachment) {
-        (Some(feature), _) if feature.version >= ClusterVersion::V4 => {
-            versions::require_version(context, feature.version, feature.name).await
-        }
-        (_, Some((kind, _))) => attachments::require_support(context, kind).await,
-        (_, None) => Ok(()),
-    }
-}
-
 /// Reads, at one revision, the part of the state that a policy file describes.
 async fn read_state(context: &Context<'_>, code: &OrgCode) -> Result<(State, Revision), CliError> {
-    let mut state = State::default();
+    let mut state = State { cluster_version: VersionRange::SUPPORTED.max, ..State::default() };
     let lists = [
         List::Orgs,
         List::Zones,
@@ -343,8 +309,10 @@ async fn read_state(context: &Context<'_>, code: &OrgCode) -> Result<(State, Rev
         state.put(&attachment.into());
     }
 
-    let rules = rows::read_at_revision(context.api, code, RuleFilter::written(), revision).await?;
-    let hours = rows::read_at_revision(context.api, code, HoursFilter::All, revision).await?;
+    let rules =
+        rows::read_all(context.api, code, RuleFilter::written(), At::AtExactly(revision)).await?;
+    let hours =
+        rows::read_all(context.api, code, HoursFilter::All, At::AtExactly(revision)).await?;
     for object in rules.rows.into_iter().chain(hours.rows) {
         state.put(&object);
     }

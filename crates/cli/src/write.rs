@@ -205,7 +205,7 @@ pub(crate) async fn submit(
     Ok(context.api.submit(SubmitRequest { job, ..request }).await)
 }
 
-/// Previews commands for the `preview` subcommand.
+/// Previews commands for `--dry-run`.
 pub(crate) async fn dry_run(
     context: &Context<'_>,
     commands: &[Command],

@@ -7,7 +7,6 @@ use bailiwick_policy::ids::{ObjectId, OrgCode, Tick};
 use bailiwick_policy::model::hours::Hours;
 use bailiwick_policy::report::list::{Item, List};
 use bailiwick_policy::stored::Attachment;
-use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::RowFault;
 use futures::executor::block_on;
 
@@ -47,10 +46,6 @@ impl Reader for EmptyOrg {
 
     async fn time(&self) -> Result<Tick, CallError> {
         Ok(Tick(0))
-    }
-
-    async fn has_version(&self, _: ClusterVersion) -> Result<bool, CallError> {
-        Ok(true)
     }
 
     async fn is_owner(&self) -> Result<bool, CallError> {

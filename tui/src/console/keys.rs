@@ -276,7 +276,7 @@ pub static EVERYWHERE: &[Binding] = &[
         back,
     )
     .when(can_go_back),
-    // Released profiles bind these actions by name, so the names differ from the sections.
+    // Profiles bind these actions by name, so the names differ from the sections.
     go_to!("go-pulse", "1", "Home", View::Home),
     go_to!("go-allocate", "2", "Stores: allocation, places, offline stores", View::Allocate),
     go_to!("go-users", "3", "People: users, groups, applications", View::Users),

@@ -40,7 +40,7 @@ use crate::built_ins::BuiltIns;
 use crate::cli::answer::{Request, answer, run_confirmed};
 use crate::cli::deferred;
 use crate::cli::exit::{CliError, Exit};
-use crate::cli::{attachments, denies, list_all, rows};
+use crate::cli::{attachments, list_all, rows};
 
 /// Least time between frames.
 const FRAME_INTERVAL: Duration = Duration::from_millis(16);
@@ -394,9 +394,7 @@ pub async fn request(api: &dyn Api, read: Read) -> Result<Response, CallError> {
         Read::Preview(request) => {
             api.call(request).await.map(|reply| Response::Preview(api.new_request_id(), reply))
         }
-        Read::Forecast(request) => {
-            deferred::preview(api, request).await.map(Box::new).map(Response::Forecast)
-        }
+        Read::Forecast(request) => api.call(request).await.map(Box::new).map(Response::Forecast),
         Read::RunWarnings(id) => {
             let run = deferred::recall(api, id, api.default_at()).await?;
             Ok(Response::RunWarnings(run.map(|run| run.preview.warnings).unwrap_or_default()))
@@ -445,9 +443,7 @@ pub async fn request(api: &dyn Api, read: Read) -> Result<Response, CallError> {
         Read::DecisionHistory(request) => {
             api.call(request).await.map(Box::new).map(Response::DecisionHistory)
         }
-        Read::Denials(request) => {
-            denies::read(api, request).await.map(Box::new).map(Response::Denials)
-        }
+        Read::Denials(request) => api.call(request).await.map(Box::new).map(Response::Denials),
         Read::Rights(request) => {
             rights::load(api, request).await.map(Box::new).map(Response::Rights)
         }

@@ -143,8 +143,7 @@ fn read_configuration(
     Ok((theme, background, keymap))
 }
 
-/// Reads `theme` again as text, because [`ThemeName`] is released and has no variants for
-/// `light` and `dark`.
+/// Reads `theme` again as text, because [`ThemeName`] reads `light` and `dark` as its default.
 fn read_background(path: &Path) -> Option<Background> {
     let file: toml::Table = std::fs::read_to_string(path).ok()?.parse().ok()?;
     match file.get("console")?.get("theme")?.as_str()? {

@@ -50,7 +50,7 @@ pub async fn read_and_validate(
         // Without their stores, such groups would apply at the users' own places.
         let reads_groups = file.notes.columns.iter().any(|(column, _)| *column == GROUPS);
         match staff_validation.errors.first() {
-            // Released versions accept this file, whose columns may mean something else.
+            // The file is valid without these columns, which may mean something else.
             Some(error) if !is_needed && !reads_groups => file.notes.warnings.push(format!(
                 "the stores and groups are not imported, because the file is not a valid staff \
                  list: line {error}"
@@ -93,7 +93,6 @@ pub async fn read(
 
     // Compare the rows with the state. Each step ignores the kinds of file that it is not for.
     openapi::keep_existing_settings(reader, org, &mut file, &layout.openapi).await?;
-    labels::fall_back(reader, &mut file, layout).await?;
     openings::check_groups(reader, org, &file.openings, &file.lines, &mut file.errors).await?;
     file.hours.compare(reader, org).await?;
     locales::normalize(reader, org, &mut file).await?;

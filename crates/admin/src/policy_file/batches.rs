@@ -21,7 +21,7 @@ use bailiwick_rpc::api::encode_command;
 use super::PolicyFileError;
 use crate::submit::BATCH_BYTES_MAX;
 
-/// Maximum number of objects in one batch of `apply`. Each batch is applied atomically.
+/// Maximum number of objects in one batch of `policy apply`. Each batch is applied atomically.
 ///
 /// Large objects get smaller batches.
 // limits.md: requests

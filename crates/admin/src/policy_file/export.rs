@@ -6,7 +6,6 @@ use bailiwick_policy::object::{Control, UserType};
 use bailiwick_policy::report::document::Document;
 use bailiwick_policy::scopes;
 use bailiwick_policy::state::{OrgState, State};
-use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::WhoAmI;
 use serde_json::Value;
 
@@ -45,22 +44,6 @@ pub struct PolicyExport<'a> {
     has_people: bool,
 }
 
-/// The sections and fields that are omitted while they are empty, below cluster version 4. Earlier
-/// releases refuse some of them. `*` stands for any key.
-const NEWER_FIELDS: [&[&str]; 11] = [
-    &["action-tables"],
-    &["hours"],
-    &["modules"],
-    &["rules"],
-    &["applications", "*", "external-id"],
-    &["org", "issuer-options", "*", "audience-claim"],
-    &["org", "issuer-options", "*", "sign-in"],
-    &["user-groups", "*", "may-assign"],
-    &["user-groups", "*", "permission-sets"],
-    &["users", "*", "external-id"],
-    &["users", "*", "groups-at"],
-];
-
 /// Exports a policy for an operator, an owner or an auditor. Other callers see only part of it, and
 /// applying such an export would remove the rest.
 pub fn export<'a>(
@@ -81,12 +64,7 @@ pub fn export<'a>(
         return Err(PolicyFileError::ExportForbidden(code.clone()));
     }
 
-    let mut document = Document::from_org(org);
-    if let Some(part) = document.org.as_mut().filter(|_| state.cluster_version < ClusterVersion::V4)
-    {
-        part.issuer_options.retain(|_, options| *options != Default::default());
-    }
-    Ok(PolicyExport { document, state, org, has_people: true })
+    Ok(PolicyExport { document: Document::from_org(org), state, org, has_people: true })
 }
 
 impl PolicyExport<'_> {
@@ -101,7 +79,11 @@ impl PolicyExport<'_> {
     pub fn to_json(&self) -> Result<Value, PolicyFileError> {
         let mut value = serde_json::to_value(&self.document)
             .map_err(|error| PolicyFileError::Serialize(error.to_string()))?;
-        self.omitted_if_empty().for_each(|path| remove_if_empty(&mut value, path));
+        if !self.has_people
+            && let Some(sections) = value.as_object_mut()
+        {
+            sections.retain(|name, _| name != "users");
+        }
         Ok(value)
     }
 
@@ -118,7 +100,7 @@ impl PolicyExport<'_> {
         let mut outline = Outline::default();
         for line in plain.lines() {
             let entry = outline.read(line);
-            if entry.as_ref().is_some_and(|(path, value)| self.is_omitted(path, value)) {
+            if !self.has_people && entry.as_ref().is_some_and(|(path, _)| path == &["users"]) {
                 continue;
             }
 
@@ -129,23 +111,6 @@ impl PolicyExport<'_> {
             text.push('\n');
         }
         Ok(text + FOOTER + "\n")
-    }
-
-    fn omitted_if_empty(&self) -> impl Iterator<Item = &'static [&'static str]> {
-        let is_older = self.state.cluster_version < ClusterVersion::V4;
-        let newer = NEWER_FIELDS.into_iter().filter(move |_| is_older);
-        let lacks_limits = self.state.cluster_version < ClusterVersion::V5;
-        newer
-            .chain(lacks_limits.then_some(&["limits"][..]))
-            .chain((!self.has_people).then_some(&["users"][..]))
-    }
-
-    fn is_omitted(&self, path: &[&str], value: &str) -> bool {
-        let matches = |pattern: &[&str]| {
-            pattern.len() == path.len()
-                && pattern.iter().zip(path).all(|(wanted, key)| *wanted == "*" || wanted == key)
-        };
-        matches!(value, "[]" | "{}" | "null") && self.omitted_if_empty().any(matches)
     }
 
     fn comment(&self, path: &[&str], value: &str) -> Option<String> {
@@ -161,27 +126,6 @@ impl PolicyExport<'_> {
         let implied: Vec<&str> =
             held.iter().filter(|(_, by)| by.is_some()).map(|(scope, _)| scope.as_str()).collect();
         (!implied.is_empty()).then(|| format!("implied: {}", implied.join(", ")))
-    }
-}
-
-fn remove_if_empty(value: &mut Value, path: &[&str]) {
-    let Some(fields) = value.as_object_mut() else { return };
-    match path {
-        [] => {}
-        [name] => fields.retain(|key, value| key != name || !is_empty(value)),
-        [name, rest @ ..] => {
-            let selected = fields.iter_mut().filter(|(key, _)| *name == "*" || key == name);
-            selected.for_each(|(_, value)| remove_if_empty(value, rest));
-        }
-    }
-}
-
-fn is_empty(value: &Value) -> bool {
-    match value {
-        Value::Null => true,
-        Value::Array(items) => items.is_empty(),
-        Value::Object(fields) => fields.is_empty(),
-        Value::Bool(_) | Value::Number(_) | Value::String(_) => false,
     }
 }
 

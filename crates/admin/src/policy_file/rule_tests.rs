@@ -1,7 +1,5 @@
 //! Rules, opening hours, placed memberships and `may-assign` in policy files.
 
-use bailiwick_policy::stored::{Delta, Stored};
-use bailiwick_policy::version::ClusterVersion;
 use serde_json::{Value, json};
 
 use super::*;
@@ -29,14 +27,8 @@ users:
     groups-at: [{id: cashiers, at: ['store:dover'], until: 2040-01-07}]
 ";
 
-fn empty() -> TestBackend {
-    let backend = TestBackend::new();
-    backend.cluster().state.cluster_version = ClusterVersion::V4;
-    backend
-}
-
 fn chain() -> TestBackend {
-    let backend = empty();
+    let backend = TestBackend::new();
     apply(&backend, POLICY, false);
     backend
 }
@@ -61,14 +53,6 @@ fn exported(state: &State) -> Value {
 
 fn policy(backend: &TestBackend) -> Value {
     exported(&backend.cluster().state)
-}
-
-/// The state that a client reads if it predates cluster version 4.
-fn released_view(state: &State) -> State {
-    let is_new =
-        |object: &Stored| object.feature().is_some_and(|it| it.version > ClusterVersion::V3);
-    let removal = |object| Delta { before: Some(object), after: None };
-    batches::applied(state, &Vec::from_iter(state.objects().filter(is_new).map(removal))).0
 }
 
 #[test]
@@ -127,7 +111,7 @@ fn hours_are_set_by_precedence_before_rules_and_removed_in_reverse() {
         "hours:org:weekly",
         "rule:till",
     ];
-    let backend = empty();
+    let backend = TestBackend::new();
     let mut changed = apply(&backend, POLICY, false);
     changed.retain(|id| expected.contains(&id.as_str()));
     assert_eq!(changed, expected);
@@ -148,50 +132,16 @@ fn a_pruned_rule_goes_before_new_members_join_its_group() {
 }
 
 #[test]
-fn a_released_export_keeps_everything_whichever_client_applies_it() {
-    let state = chain().cluster().state.clone();
-    let released = released_view(&state);
-    let mut older = released.clone();
-    older.cluster_version = ClusterVersion::V3;
-    let file = exported(&older).to_string();
-
-    for key in ["\"rules\"", "\"hours\"", "may-assign", "groups-at"] {
-        assert!(!file.contains(key), "{key}");
-    }
-    assert_eq!(commands(&released, &file, true), []);
-    assert_eq!(commands(&state, &file, true), []);
-}
-
-#[test]
-fn no_client_can_prune_an_excepted_store_or_the_host_of_a_loan() {
+fn a_file_cannot_prune_an_excepted_store_or_the_host_of_a_loan() {
     let Standalone { state, operator, .. } =
         Standalone::new(POLICY.as_bytes(), Some("acme"), NOW).unwrap();
     let actor = bailiwick_policy::command::Actor::Credential(operator);
 
-    for view in [&state, &released_view(&state)] {
-        for file in ["stores: {deal: {}, dover: {}}", "stores: {deal: {}, rye: {}}"] {
-            let commands = commands(view, file, true);
-            let result = bailiwick_policy::preview::preview(&state, &actor, &commands, NOW, false);
-            let (_, rejection) = result.rejected.expect(file);
-            assert!(rejection.code_name().ends_with("_in_use"), "{rejection}");
-        }
-    }
-}
-
-#[test]
-fn only_an_export_of_cluster_version_4_has_empty_grants() {
-    for (version, has_them) in [(ClusterVersion::V3, false), (ClusterVersion::V4, true)] {
-        let backend = empty();
-        apply(&backend, "user-groups: {staff: {name: Staff}}", false);
-        backend.cluster().state.cluster_version = version;
-
-        let state = &backend.cluster().state;
-        let policy = export(Caller::Operator, state, &acme()).unwrap();
-        let yaml = policy.to_yaml(state.revision).unwrap();
-        let json = policy.to_json().unwrap().to_string();
-        for field in ["groups-at", "may-assign", "rules", "hours", "action-tables", "external-id"] {
-            assert_eq!([yaml.contains(field), json.contains(field)], [has_them; 2], "{field}");
-        }
+    for file in ["stores: {deal: {}, dover: {}}", "stores: {deal: {}, rye: {}}"] {
+        let commands = commands(&state, file, true);
+        let result = bailiwick_policy::preview::preview(&state, &actor, &commands, NOW, false);
+        let (_, rejection) = result.rejected.expect(file);
+        assert!(rejection.code_name().ends_with("_in_use"), "{rejection}");
     }
 }
 

@@ -21,11 +21,6 @@ pub struct Source {
 }
 
 impl Source {
-    /// Whether the file lists issuers, so that its changes depend on the cluster version.
-    pub fn lists_issuers(&self) -> bool {
-        self.file.lists_issuers()
-    }
-
     pub fn lists_limits(&self) -> bool {
         self.file.limits.is_some()
     }

@@ -1,5 +1,4 @@
 use bailiwick_policy::ids::Revision;
-use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::encode_command;
 
 use super::*;
@@ -132,12 +131,6 @@ action-tables:
       - {action: edit, scopes: [todo.todo_manage_own, todo.todo_manage]}
 ";
 
-fn at_version_2() -> TestBackend {
-    let backend = TestBackend::new();
-    backend.cluster().state.cluster_version = ClusterVersion::V2;
-    backend
-}
-
 fn exported(backend: &TestBackend) -> String {
     let state = backend.cluster().state.clone();
     export(Caller::Operator, &state, &acme()).unwrap().to_yaml(Revision(1)).unwrap()
@@ -151,7 +144,7 @@ fn attachment_ids(backend: &TestBackend) -> Vec<String> {
 
 #[test]
 fn an_export_reproduces_attachments() {
-    let (source, copy) = (at_version_2(), at_version_2());
+    let (source, copy) = (TestBackend::new(), TestBackend::new());
     apply(&source, ATTACHED);
     assert_eq!(attachment_ids(&source).len(), 5);
     let text = exported(&source);
@@ -168,18 +161,17 @@ fn an_export_reproduces_attachments() {
 
 #[test]
 fn a_file_without_the_fields_keeps_attachments_even_when_pruning() {
-    let backend = at_version_2();
+    let backend = TestBackend::new();
     apply(&backend, ATTACHED);
-    let released = "users: {ada: {}, ci: {name: CI}, max: {}}\napplications: {erp: {}}\n\
+    let partial = "users: {ada: {}, ci: {name: CI}, max: {}}\napplications: {erp: {}}\n\
                     entities: {todo: Todo}\n";
-    assert_eq!(plan_text(&backend, released, true), Ok(Vec::new()));
-    assert!(!exported(&at_version_2()).contains("action-tables"));
+    assert_eq!(plan_text(&backend, partial, true), Ok(Vec::new()));
 }
 
 #[test]
 fn attachments_are_cleared_moved_and_pruned() {
     let changed = |text: &str, prune| {
-        let backend = at_version_2();
+        let backend = TestBackend::new();
         apply(&backend, ATTACHED);
         let before = attachment_ids(&backend);
         plan_text(&backend, text, prune).unwrap().into_iter().for_each(|it| backend.given(it));
@@ -203,7 +195,8 @@ fn attachments_are_cleared_moved_and_pruned() {
 
 #[test]
 fn an_invalid_external_id_is_reported_with_its_place() {
-    let error = plan_text(&at_version_2(), "users: {ada: {external-id: ' a'}}", false).unwrap_err();
+    let error =
+        plan_text(&TestBackend::new(), "users: {ada: {external-id: ' a'}}", false).unwrap_err();
     assert!(error.to_string().starts_with("line 1: users.ada.external-id: "), "{error}");
 }
 
@@ -225,7 +218,6 @@ fn desk(scope: &str) -> String {
 #[test]
 fn every_batch_leaves_users_with_their_external_ids() {
     let backend = TestBackend::new();
-    backend.cluster().state.cluster_version = ClusterVersion::V2;
     let user =
         |n| format!("  u{n}: {{name: U, type: standard, places: [org], external-id: x{n}}}\n");
     // The zone puts the thousandth change between a user and their ID.

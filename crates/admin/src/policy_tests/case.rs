@@ -13,8 +13,6 @@ use crate::check::{Target, unknown_target};
 use crate::yaml::find_placeholder;
 
 const DELIBERATE: &str = "correct the property, or list it under `deliberate`";
-const OLD_NODE: &str = "the node is too old to check properties, or to apply `time` to the \
-                        periods of rights: upgrade it";
 
 #[derive(Deserialize, Debug)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
@@ -116,13 +114,9 @@ impl TestCase {
         org: Option<&OrgCode>,
         check: &Check,
         answer: &AssumedAnswer,
-        findings: Option<TestFindings>,
+        findings: TestFindings,
     ) -> Verdict {
         let mut notes = Vec::new();
-        if findings.is_none() && (self.time.is_some() || !self.properties.is_empty()) {
-            notes.push(OLD_NODE.to_owned());
-        }
-        let findings = findings.unwrap_or_default();
         if findings.ambiguity.is_some() {
             return Verdict { failure: findings.ambiguity, notes };
         }

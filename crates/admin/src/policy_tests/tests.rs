@@ -8,7 +8,7 @@ use crate::testing::create_store;
 use crate::yaml::Budget;
 
 /// Denies everything, with the subject's ID as the reason. It can't decide `user:behind`. After a
-/// change, it permits everything. Like an older node, it has no findings.
+/// change, it permits everything. It has no findings.
 struct Denier;
 
 impl Checker for Denier {
@@ -97,13 +97,6 @@ fn an_assumed_policy_keeps_the_spelling_of_its_values() {
     let policy = load(text.as_bytes(), Budget::LOCAL).unwrap().assume.unwrap();
     let expected = r#"{"stores": {"007": {"labels": {"a": "b, c"}, "name": 1.10, "zone": no}}}"#;
     assert_eq!(policy, expected);
-}
-
-#[test]
-fn a_test_that_an_older_node_cannot_verify_gets_a_note() {
-    let cases = ["user:ann, expect: deny", "user:ann, time: 2031-05-01T08:00:00Z, expect: deny"];
-    let TestReport { failed, notes, .. } = run_cases(&cases).unwrap();
-    assert_eq!((failed.len(), notes.len(), notes[0].test.test), (0, 1, 2));
 }
 
 #[test]

@@ -77,7 +77,7 @@ pub struct RelationEvent {
 pub struct AuditLine {
     #[serde(flatten)]
     pub record: AuditRecord,
-    /// Identifies the entry, and resumes a stream after it. `None` if the nodes predate this field.
+    /// Identifies the entry, and resumes a stream after it.
     #[schemars(with = "Option<String>")]
     pub receipt: Option<Receipt>,
     /// The head of the hash chain after the entry, if the caller may see all of the entry.

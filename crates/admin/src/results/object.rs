@@ -355,7 +355,7 @@ impl From<&Credential> for CredentialRecord {
         let (kind, user, application) = match Principal::from(&credential.kind) {
             Principal::Operator => ("operator", None, None),
             Principal::User { user, .. } => ("user", Some(user), None),
-            // These values are released, so other fields mark followers and directories.
+            // Programs read these values, so other fields mark followers and directories.
             Principal::EnforcementPoint { .. } | Principal::Follower { .. } => {
                 ("enforcement-point", None, None)
             }

@@ -24,7 +24,7 @@ pub enum AnyMatrix {
     },
 }
 
-/// The subcommands of `matrix` that have filters.
+/// The subcommands of `policy matrix` that have filters.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum MatrixVerb {
     /// Show the Read and Write access of each access group to each resource

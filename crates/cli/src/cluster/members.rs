@@ -89,7 +89,7 @@ pub(crate) async fn transfer(
     Ok(MemberChange::Transfer { to: Some(node_id(context, member).await?) })
 }
 
-/// A member's current node ID. Only a name needs a lookup, which older nodes do not offer.
+/// A member's current node ID. Only a name needs a lookup.
 pub(crate) async fn node_id(context: &Context<'_>, member: &MemberRef) -> Result<u64, CliError> {
     if let MemberRef::Id(id) = member {
         return Ok(*id);

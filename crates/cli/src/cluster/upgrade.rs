@@ -49,11 +49,6 @@ pub(crate) async fn send(
         Err(CallError::Api(error)) if error.code == ApiError::OUTCOME_UNKNOWN => {
             Ok(UpgradeOutcome::Unknown { code: error.code, message: error.message })
         }
-        Err(error) if error.is_unsupported() => {
-            let message = "the nodes that responded support only cluster version 1: install the \
-                new build on every node, one at a time, then retry";
-            Err(CallError::new(ApiError::VERSION_UNSUPPORTED, message).into())
-        }
         Err(error) => Err(error.into()),
     }
 }

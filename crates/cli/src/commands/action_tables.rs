@@ -36,12 +36,12 @@ pub(super) fn action<'a>(context: &'a Context<'_>, verb: &'a ActionsVerb) -> Act
             };
             let edits = Edits::of_existing(entity_id(context, entity).await?);
             let edits = edits.set(AttachmentValue::ActionTable(table));
-            edits.after(context, context.org().await?, None).await
+            Ok(edits.after(context.org().await?, None))
         }),
         ActionsVerb::Clear { entity } => Action::command(async move {
             let edits = Edits::of_existing(entity_id(context, entity).await?);
             let edits = edits.clear(AttachmentKind::ActionTable);
-            edits.after(context, context.org().await?, None).await
+            Ok(edits.after(context.org().await?, None))
         }),
         ActionsVerb::Edit { entity, row, require } => {
             Action::plan(edit(context, entity, *row, require))

@@ -15,8 +15,7 @@ use bailiwick_policy::whoami::Who;
 use bailiwick_rpc::api::{At, HoldingsRequest, WhatCanRequest};
 use bailiwick_rpc::token::Token;
 
-use super::set_active;
-use super::{assignments, ms, nothing_to_change, require_names, values};
+use super::{assignments, ms, nothing_to_change, require_names, set_active, values};
 use crate::args::{ApplicationRoles, ApplicationVerb, Bundles, KeyFlags};
 use crate::context::attachments::Edits;
 use crate::context::instants::Concerned;
@@ -58,7 +57,8 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a ApplicationVerb) ->
                     org: org.clone(),
                 };
                 let edits = Edits::of_new(ObjectId::Application(org.clone(), application_id(id)?));
-                edits.external_id(external_id.as_deref())?.after(context, org, Some(command)).await
+                let edits = edits.external_id(external_id.as_deref())?;
+                Ok::<_, CliError>(edits.after(org, Some(command)))
             };
             if *without_key {
                 return Action::command(async move { register(None).await });
@@ -102,7 +102,7 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a ApplicationVerb) ->
             }
             let target = ObjectId::Application(org.clone(), application_id(id)?);
             let edits = Edits::of_existing(target).external_id(external_id.as_deref())?;
-            edits.after(context, org, changes_application.then_some(command)).await
+            Ok(edits.after(org, changes_application.then_some(command)))
         }),
         ApplicationVerb::Remove { id, force } => Action::command(async {
             let target = ObjectId::Application(context.org().await?, application_id(id)?);

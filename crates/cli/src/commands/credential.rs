@@ -5,12 +5,13 @@ use std::path::Path;
 use std::time::Duration;
 
 use bailiwick_policy::command::Command;
-use bailiwick_policy::credential::{CertificateName, PlatformRole, Principal};
+use bailiwick_policy::credential::{CertificateName, PlatformRole};
 use bailiwick_policy::ids::{CredentialId, ObjectId, Tick};
 use bailiwick_policy::object::{CredentialKind, Secret};
 use bailiwick_policy::report::list::{Item, List};
 use bailiwick_policy::stored::AttachmentValue;
-use bailiwick_rpc::api::ApiError;
+use bailiwick_rpc::api::{ApiError, ClusterVersion};
+use bailiwick_rpc::call::VersionsRequest;
 use bailiwick_rpc::client_certificate::CertificateFacts;
 use bailiwick_rpc::identity::fingerprint;
 use bailiwick_rpc::tls::caller_certificate;
@@ -18,7 +19,6 @@ use bailiwick_rpc::token::Token;
 
 use crate::args::{CredentialOf, CredentialVerb, NewCredential};
 use crate::context::attachments::{self, Edits};
-use crate::context::versions::{has_version_2, require_version_2};
 use crate::context::{Context, read};
 use crate::exit::CliError;
 use crate::input::build;
@@ -88,21 +88,30 @@ async fn create_with_certificate(
 ) -> Result<Command, CliError> {
     let certificate = caller_certificate(file, &context.api.ca())
         .map_err(|error| CliError::Local(error.to_string()))?;
-    let expiry = match CertificateFacts::parse(&certificate) {
-        Some(facts) if has_version_2(context).await? => {
-            Some(Tick(facts.not_after.saturating_mul(1_000)))
-        }
-        Some(_) | None => None,
-    };
+    let expiry = CertificateFacts::parse(&certificate)
+        .map(|facts| Tick(facts.not_after.saturating_mul(1_000)));
     create(context, holder, Secret::CertificateFingerprint(fingerprint(&certificate)), expiry).await
 }
 
+/// A leader of release 9dcfe096 at cluster version 1 would store the name, but accept no
+/// certificate with it, and report success to a caller who may not bind names.
 async fn create_with_name(
     context: &Context<'_>,
     holder: &CredentialOf,
     name: &CertificateName,
 ) -> Result<Command, CliError> {
-    require_version_2(context, "--with-name").await?;
+    let version = match context.api.call(VersionsRequest::new()).await {
+        Ok(report) => report.cluster_version(),
+        // The change itself will be rejected, with the usual exit code.
+        Err(error) if error.code() == ApiError::FORBIDDEN => None,
+        Err(error) => return Err(error.into()),
+    };
+    if version == Some(ClusterVersion::V1) {
+        let message = "--with-name does not work at cluster version 1: run `bailiwick cluster \
+                       upgrade`, or finish upgrading the nodes";
+        return Err(CliError::Local(message.to_owned()));
+    }
+
     create(context, holder, name.secret(), None).await
 }
 
@@ -125,9 +134,6 @@ async fn create(
         CredentialOf::Audit(_) => PlatformRole::Audit.kind(),
         CredentialOf::Metrics(_) => PlatformRole::Metrics.kind(),
     };
-    if let Principal::Platform(role) = Principal::from(&kind) {
-        require_version_2(context, &format!("`credential create {}`", role.name())).await?;
-    }
     let NewCredential { id, label, with_name, lasts, .. } = flags(holder);
     let (credential_id, org): (CredentialId, _) =
         (build::value("credential", id)?, kind.org().cloned());
@@ -142,7 +148,6 @@ async fn create(
     };
     let mut expiries = Vec::from_iter(certificate_expiry);
     if let Some(lasts) = lasts {
-        require_version_2(context, "--ttl").await?;
         expiries.push(expiry_after(context, *lasts).await?);
     }
     let command = match expiries.into_iter().min() {
@@ -155,7 +160,7 @@ async fn create(
         return Ok(command);
     };
     let edits = Edits::of_new(ObjectId::Credential(credential_id));
-    edits.set(AttachmentValue::SearchRight).after(context, org, Some(command)).await
+    Ok(edits.set(AttachmentValue::SearchRight).after(org, Some(command)))
 }
 
 async fn edit(context: &Context<'_>, id: &str, allow_search: bool) -> Result<Command, CliError> {
@@ -169,7 +174,7 @@ async fn edit(context: &Context<'_>, id: &str, allow_search: bool) -> Result<Com
     };
     context.expect_org(&format!("credential `{id}`"), Some(&org))?;
     let edits = Edits::of_existing(target).switch(Some(allow_search), AttachmentValue::SearchRight);
-    edits.after(context, org, None).await
+    Ok(edits.after(org, None))
 }
 
 /// Fails if the credential belongs to another organisation than the selected one.

@@ -16,15 +16,11 @@ use bailiwick_rpc::token::Token;
 use super::{ms, nothing_to_change};
 use crate::api::CallError;
 use crate::args::{DirectoryKeyFlags, DirectoryVerb, PlaceName};
-use crate::context::versions::require_version_2;
 use crate::context::{Context, attachments};
 use crate::exit::CliError;
 use crate::input::build;
 use crate::write::action::Action;
 use crate::write::secret::{self, NewSecret, Purpose};
-
-/// How an error about the cluster version names these commands.
-const FEATURE: &str = "a directory";
 
 pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a DirectoryVerb) -> Action<'a> {
     match verb {
@@ -123,7 +119,6 @@ async fn generate_key(
 /// The directory that an argument names, which need not exist.
 async fn named(context: &Context<'_>, id: &str) -> Result<DirectoryRef, CliError> {
     let id = build::value("directory", id.trim_start_matches("directory:"))?;
-    require_version_2(context, FEATURE).await?;
     Ok(DirectoryRef { org: context.org().await?, id })
 }
 

@@ -1,4 +1,4 @@
-//! The `exclusion` commands.
+//! The `policy exclusion` commands.
 
 use bailiwick_admin::results::exclusions::ExclusionList;
 use bailiwick_policy::command::Command;

@@ -10,7 +10,7 @@ use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::place::Place;
 use bailiwick_policy::reassignment::Transferable;
 use bailiwick_policy::report::list::{Item, List};
-use bailiwick_rpc::api::{ClusterVersion, PlacedMemberFilter, RuleFilter};
+use bailiwick_rpc::api::{At, PlacedMemberFilter, RuleFilter};
 
 use super::bundle::{self, Kind};
 use super::{
@@ -19,7 +19,7 @@ use super::{
 };
 use crate::args::{Bundles, ControlsVerb, GroupSetsVerb, MembersVerb, Placed, UserGroupVerb};
 use crate::context::instants::Concerned;
-use crate::context::{Context, read, rows, versions};
+use crate::context::{Context, read, rows};
 use crate::exit::CliError;
 use crate::input::build;
 use crate::write::action::Action;
@@ -75,12 +75,12 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a UserGroupVerb) -> A
                 let command =
                     assign_members(context, Verb::Add, &args.addition.assignment, &concerned)
                         .await?;
-                let command = at_places(context, command, &places).await?;
-                widening::to_places(context, command, &widen_to).await
+                let command = at_places(command, &places)?;
+                Ok(widening::to_places(command, &widen_to))
             }),
             MembersVerb::Remove(args) => Action::command(async {
                 let command = assign_members(context, Verb::Remove, &args.assignment, &[]).await?;
-                at_places(context, command, &context.names().places(&args.places).await?).await
+                at_places(command, &context.names().places(&args.places).await?)
             }),
         },
         UserGroupVerb::MayAssign(verb) => may_assign::action(context, verb),
@@ -118,7 +118,6 @@ async fn assign_sets(
     let places = context.names().places(&args.places.places).await?;
     let bounds = context.bounds(&args.when, &Concerned::at(&places)).await?;
     require_names(verb, &args.bundles, "permission set")?;
-    versions::require_version_2(context, "a user group with permission sets").await?;
     let group = Reference::from(args.holder.as_str());
     let sets = assignments(&args.bundles, &places, bounds);
     Ok(Mutation::AssignGroupSets {
@@ -155,15 +154,10 @@ async fn assign_members(
 }
 
 /// Applies `--place` to a command that adds or removes members.
-async fn at_places(
-    context: &Context<'_>,
-    command: Command,
-    places: &[Place],
-) -> Result<Command, CliError> {
+fn at_places(command: Command, places: &[Place]) -> Result<Command, CliError> {
     if places.is_empty() {
         return Ok(command);
     }
-    versions::require_version(context, ClusterVersion::V4, "a membership at a place").await?;
 
     match command {
         Command::AssignMembers { org, group, verb, users, bounds, applications }
@@ -187,7 +181,7 @@ async fn show(context: &Context<'_>, name: &str) -> Result<ItemView, CliError> {
     let view = read::show(context, ObjectId::UserGroup(org.clone(), group.clone())).await?;
 
     let filter = PlacedMemberFilter { group: Some(group.clone()), ..PlacedMemberFilter::default() };
-    let placed = rows::read_at_revision(context.api, &org, filter, view.at_revision).await?;
+    let placed = rows::read_all(context.api, &org, filter, At::AtExactly(view.at_revision)).await?;
     let placed_members = placed.rows.into_iter().map(Into::into).collect();
 
     let filter = RuleFilter { group: Some(group), ..RuleFilter::written() };

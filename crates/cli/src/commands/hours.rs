@@ -1,4 +1,4 @@
-//! The `hours` commands.
+//! The `store hours` commands.
 
 use bailiwick_admin::results::item::{ItemView, Related};
 use bailiwick_admin::results::rules::HoursList;
@@ -6,11 +6,11 @@ use bailiwick_policy::command::Command;
 use bailiwick_policy::model::hours::{HoursCommand, Opening};
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::place::{Place, PlaceLevel};
-use bailiwick_rpc::api::{ClusterVersion, HoursFilter};
+use bailiwick_rpc::api::{At, HoursFilter};
 
 use super::values;
 use crate::args::{HoursVerb, PlaceName};
-use crate::context::{Context, read, rows, versions};
+use crate::context::{Context, read, rows};
 use crate::exit::CliError;
 use crate::output::render::{Render, Text};
 use crate::write::action::Action;
@@ -47,7 +47,7 @@ pub(super) async fn show_place(context: &Context<'_>, place: Place) -> Result<It
     let view = read::show(context, place.id(&org)).await?;
 
     let filter = HoursFilter::Effective(place);
-    let reply = rows::read_at_revision(context.api, &org, filter, view.at_revision).await?;
+    let reply = rows::read_all(context.api, &org, filter, At::AtExactly(view.at_revision)).await?;
     Ok(ItemView { related: Some(Related::Hours { hours: HoursList::from(reply).hours }), ..view })
 }
 
@@ -63,7 +63,6 @@ async fn command(
     place: &PlaceName,
     request: HoursCommand,
 ) -> Result<Command, CliError> {
-    versions::require_version(context, ClusterVersion::V4, "changing opening hours").await?;
     let place = context.names().place_among(place, &[PlaceLevel::Store, PlaceLevel::Zone]).await?;
     Ok(Mutation::Hours { org: context.org().await?, place, request }.into_command())
 }

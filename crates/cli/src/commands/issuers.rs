@@ -11,14 +11,14 @@ use bailiwick_policy::issuer::{
     SignIn, TokenSubject,
 };
 use bailiwick_policy::report::list::Item;
-use bailiwick_policy::stored::{AttachmentKind, AttachmentValue};
+use bailiwick_policy::stored::AttachmentValue;
 use bailiwick_rpc::api::{ApiError, At, AttachmentsRequest};
 use serde::Serialize;
 use serde_json::json;
 
 use crate::api::CallError;
 use crate::args::{IssuerFlags, IssuerVerb, SubjectClaims};
-use crate::context::{Context, attachments, versions};
+use crate::context::{Context, attachments};
 use crate::exit::CliError;
 use crate::input::document::read_named_document;
 use crate::input::{build, file_error};
@@ -43,12 +43,6 @@ async fn set(context: &Context<'_>, flags: &IssuerFlags) -> Result<Command, CliE
     if issuer.gateway_audiences().next().is_none() && options.sign_in == Field::Clear {
         let message = "without sign-in, the issuer needs --audience; or use `org issuer remove`";
         return Err(CliError::Usage(message.to_owned()));
-    }
-    if !options.is_empty() {
-        attachments::require_support(context, AttachmentKind::IssuerOptions).await?;
-    } else if flags.keys.is_none() {
-        // Older nodes would accept the URL, but find no keys there.
-        versions::require_version_2(context, "an issuer without --keys").await?;
     }
     Ok(options.into_command(context.org().await?, issuer))
 }

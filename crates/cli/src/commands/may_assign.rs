@@ -4,12 +4,12 @@ use bailiwick_admin::results::memberships::MayAssignList;
 use bailiwick_policy::command::{Command, Verb};
 use bailiwick_policy::model::memberships::EditMayAssign;
 use bailiwick_policy::mutation::Mutation;
-use bailiwick_rpc::api::{ClusterVersion, MayAssignFilter};
+use bailiwick_rpc::api::MayAssignFilter;
 
 use super::{bundle, require_names};
 use crate::args::{AssignableGroups, MayAssignVerb};
+use crate::context::Context;
 use crate::context::rows::{self, RowsView};
-use crate::context::{Context, versions};
 use crate::exit::CliError;
 use crate::output::render::{Render, Text};
 use crate::write::action::Action;
@@ -29,7 +29,6 @@ async fn edit(
     args: &AssignableGroups,
 ) -> Result<Command, CliError> {
     require_names(verb, &args.targets, "user group to assign")?;
-    versions::require_version(context, ClusterVersion::V4, "`may-assign`").await?;
 
     let targets = args.targets.iter().map(|target| target.trim().into()).collect();
     let request = EditMayAssign { group: args.group.trim().into(), verb, targets };

@@ -187,7 +187,7 @@ async fn put_store(
         warnings.extend(rows.iter_mut().flat_map(|row| normalize_store(row, None)));
     }
     let edits = Edits::of_existing(store_id(context, code).await?).labels(&fields.labels)?;
-    let command = edits.after(context, org, Some(command)).await?;
+    let command = edits.after(org, Some(command));
     Ok(Plan { warnings, ..Plan::from(vec![command]) })
 }
 

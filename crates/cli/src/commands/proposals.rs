@@ -1,4 +1,4 @@
-//! The `proposal show` and `approve` commands.
+//! The `proposal show` and `proposal approve` commands.
 
 use std::slice;
 use std::sync::Arc;
@@ -117,7 +117,7 @@ pub(crate) struct ProposalView {
     /// The proposed command.
     asked: Arc<Command>,
     at_revision: Revision,
-    /// The value for `approve --expect`; `None` if the approval would be rejected.
+    /// The value for `proposal approve --expect`; `None` if the approval would be rejected.
     digest: Option<String>,
     preview: PreviewResult,
     planned: Option<BasisRecord>,
@@ -147,7 +147,7 @@ pub(crate) async fn show(
     };
 
     let request = DeferredPreviewRequest::new(object, At::AtExactly(revision));
-    let reply = deferred::preview(context.api, request).await?;
+    let reply = context.api.call(request).await?;
     let is_withheld = deferred::is_withheld(&reply);
     let obstacle = deferred::obstacle(&reply);
     let is_valid = reply.preview.rejected.is_none() && !is_withheld;

@@ -15,8 +15,8 @@ use serde::Serialize;
 
 use crate::api::CallError;
 use crate::args::{Breakdown, DecideRights, Destination, ReviewVerb, RightsFlags, ShowReview};
+use crate::context::Context;
 use crate::context::instants::Concerned;
-use crate::context::{Context, versions};
 use crate::escape::safe_json;
 use crate::exit::CliError;
 use crate::input::build;
@@ -55,7 +55,6 @@ enum ReviewExport {
 pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a ReviewVerb) -> Action<'a> {
     match verb {
         ReviewVerb::Create { id, place, name, due } => Action::command(async move {
-            versions::require_version_2(context, "an access review").await?;
             let place = context.names().place(place).await?;
             let concerned = Concerned::at(std::slice::from_ref(&place));
             let due = context.instant("--due", due.as_ref(), &concerned).await?;

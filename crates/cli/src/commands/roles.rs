@@ -1,4 +1,4 @@
-//! The `role` and `endpoint-privilege` commands (APP-6, APP-10, APP-11).
+//! The `role` commands (APP-6, APP-10, APP-11).
 
 use bailiwick_policy::command::{Command, Reference};
 use bailiwick_policy::reassignment::Transferable;

@@ -1,7 +1,5 @@
 //! The `rule` commands.
 
-mod version_4;
-
 use bailiwick_admin::results::attachments::AttachedFields;
 use bailiwick_admin::results::item::{ItemRecord, ItemView};
 use bailiwick_admin::results::object::{ObjectFields, ObjectRecord};
@@ -15,26 +13,26 @@ use bailiwick_policy::model::local_limits::{LimitCommand, LocalLimit};
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::place::Place;
 use bailiwick_policy::stored::Stored;
-use bailiwick_rpc::api::{ApiError, At, ClusterVersion, RuleFilter};
+use bailiwick_rpc::api::{ApiError, At, RuleFilter};
 
 use super::{bundle, nothing_to_change};
 use crate::api::CallError;
 use crate::args::{EditRule, LimitRule, ListRules, NewRule, RuleLimits, RuleVerb, When};
+use crate::context::Context;
 use crate::context::instants::Concerned;
 use crate::context::rows::{self, RowsView};
-use crate::context::{Context, versions};
 use crate::exit::CliError;
 use crate::output::render::{Render, Text};
 use crate::time::TimeSpec;
-use crate::write::action::{Action, Plan};
+use crate::write::action::Action;
 
 pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a RuleVerb) -> Action<'a> {
     match verb {
         RuleVerb::Create(args) => Action::command(async {
             command(context, &args.id, RuleCommand::Create(terms(context, args).await?)).await
         }),
-        RuleVerb::Edit(args) => Action::plan(edit(context, args)),
-        RuleVerb::Limit(args) => Action::plan(limit(context, args)),
+        RuleVerb::Edit(args) => Action::command(edit(context, args)),
+        RuleVerb::Limit(args) => Action::command(limit(context, args)),
         RuleVerb::Remove { id } => Action::command(command(context, id, RuleCommand::Remove)),
         RuleVerb::List(args) => Action::query(list(context, args)),
         RuleVerb::Show { id } => Action::query(show(context, id)),
@@ -48,7 +46,8 @@ pub(super) async fn related(
     revision: Revision,
 ) -> Result<Vec<RuleRecord>, CliError> {
     let org = context.org().await?;
-    Ok(RuleList::from(rows::read_at_revision(context.api, &org, filter, revision).await?).rules)
+    let reply = rows::read_all(context.api, &org, filter, At::AtExactly(revision)).await?;
+    Ok(RuleList::from(reply).rules)
 }
 
 async fn command(
@@ -56,7 +55,6 @@ async fn command(
     id: &RuleId,
     request: RuleCommand,
 ) -> Result<Command, CliError> {
-    versions::require_version(context, ClusterVersion::V4, "a rule").await?;
     Ok(Mutation::Rule { org: context.org().await?, id: id.clone(), request }.into_command())
 }
 
@@ -70,7 +68,7 @@ async fn terms(context: &Context<'_>, args: &NewRule) -> Result<RuleTerms<Refere
     Ok(RuleTerms { group, allow: args.allow.clone(), tests, at: places, except, bounds })
 }
 
-async fn edit(context: &Context<'_>, args: &EditRule) -> Result<Plan, CliError> {
+async fn edit(context: &Context<'_>, args: &EditRule) -> Result<Command, CliError> {
     let limits = &args.limits;
     let places = context.names().places(&limits.places).await?;
     let except = context.names().places(&limits.except).await?;
@@ -90,7 +88,8 @@ async fn edit(context: &Context<'_>, args: &EditRule) -> Result<Plan, CliError> 
     };
     if args.up_to.is_some() || !args.add_if.is_empty() || !args.remove_if.is_empty() {
         let EditRule { up_to, add_if: add, remove_if: remove, .. } = args.clone();
-        return amend(context, &args.id, Amendment { up_to, add, remove, edit }).await;
+        let request = RuleCommand::Amend(Amendment { up_to, add, remove, edit });
+        return command(context, &args.id, request).await;
     }
 
     if edit == RuleEdit::default() {
@@ -99,17 +98,10 @@ async fn edit(context: &Context<'_>, args: &EditRule) -> Result<Plan, CliError> 
              --from, --until or a --no-… flag",
         ));
     }
-    Ok(vec![command(context, &args.id, RuleCommand::Edit(edit)).await?].into())
+    command(context, &args.id, RuleCommand::Edit(edit)).await
 }
 
-async fn amend(context: &Context<'_>, id: &RuleId, amendment: Amendment) -> Result<Plan, CliError> {
-    if !versions::has_version(context, ClusterVersion::V5).await? {
-        return version_4::amend(context, id, &amendment).await;
-    }
-    Ok(vec![command(context, id, RuleCommand::Amend(amendment)).await?].into())
-}
-
-async fn limit(context: &Context<'_>, args: &LimitRule) -> Result<Plan, CliError> {
+async fn limit(context: &Context<'_>, args: &LimitRule) -> Result<Command, CliError> {
     let LimitRule { id, place, up_to, remove: _, from, until } = args.clone();
     let place = context.names().place(&place).await?;
     let concerned = Concerned::at(std::slice::from_ref(&place));
@@ -119,10 +111,7 @@ async fn limit(context: &Context<'_>, args: &LimitRule) -> Result<Plan, CliError
         None => LimitCommand::Remove { place, bounds },
     };
 
-    if !versions::has_version(context, ClusterVersion::V5).await? {
-        return version_4::limit(context, &id, request).await;
-    }
-    Ok(vec![command(context, &id, RuleCommand::Limit(request)).await?].into())
+    command(context, &id, RuleCommand::Limit(request)).await
 }
 
 /// The rule's places after the edit. They are read only if a time is `local`.

@@ -13,7 +13,7 @@ use serde::Serialize;
 use super::deferred;
 use crate::api::CallError;
 use crate::args::ScheduleVerb;
-use crate::context::{Context, versions};
+use crate::context::Context;
 use crate::exit::CliError;
 use crate::output::render::{Render, Text};
 use crate::write::PreviewResult;
@@ -51,19 +51,15 @@ pub fn details(schedule: &ScheduleRecord, now: Tick) -> Vec<(&'static str, Strin
 }
 
 async fn cancel(context: &Context<'_>, id: ScheduleId) -> Result<Command, CliError> {
-    versions::require_version_2(context, "a scheduled change").await?;
     Ok(ScheduleCommand::Cancel { id }.into_command(&context.org().await?))
 }
 
-pub(super) async fn read(
+async fn read(
     context: &Context<'_>,
     id: Option<ScheduleId>,
 ) -> Result<ScheduleObjectsReply, CliError> {
     let request = SchedulesRequest { org: Some(context.org().await?), id, at: context.at() };
-    match context.api.call_if_supported(ScheduleObjectsRequest::new(request.clone())).await? {
-        Some(reply) => Ok(reply),
-        None => Ok(ScheduleObjectsReply::new(context.api.call(request).await?, Vec::new())),
-    }
+    Ok(context.api.call(ScheduleObjectsRequest::new(request)).await?)
 }
 
 /// The result of `schedule list`.
@@ -147,7 +143,7 @@ async fn show(context: &Context<'_>, id: ScheduleId) -> Result<ScheduleView, Cli
     let object = RecordId::Schedule(id).object_id(&context.org().await?);
     let at = At::AtExactly(revision);
     if status == Some(ScheduleStatus::Pending) && context.common.as_of.is_none() {
-        let reply = deferred::preview(context.api, DeferredPreviewRequest::new(object, at)).await?;
+        let reply = context.api.call(DeferredPreviewRequest::new(object, at)).await?;
         view.planned = reply.basis.map(Into::into);
         view.preview = Some(PreviewResult(reply.preview));
     } else if status == Some(ScheduleStatus::Done)

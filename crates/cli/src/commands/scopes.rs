@@ -1,4 +1,4 @@
-//! The `scope`, `entity` and `access-control` commands (the AC rules).
+//! The `access-control` commands (the AC rules).
 
 use bailiwick_policy::command::{Command, Reference};
 use bailiwick_policy::ids::ObjectId;

@@ -19,8 +19,7 @@ use bailiwick_policy::stored::AttachmentValue;
 use bailiwick_rpc::api::RuleFilter;
 use bailiwick_rpc::token::Token;
 
-use super::set_active;
-use super::{assignments, ms, nothing_to_change, require_names, rules};
+use super::{assignments, ms, nothing_to_change, require_names, rules, set_active};
 use crate::args::Smtp;
 use crate::args::{
     Bundles, Job, PlaceName, Placed, RolesVerb, SetsVerb, UserFields, UserVerb, When, WidenWhen,
@@ -60,7 +59,7 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a UserVerb) -> Action
                         rows: vec![row],
                     },
                 };
-                edits.after(context, org, [command].into_iter().chain(assignments)).await
+                Ok(edits.after(org, [command].into_iter().chain(assignments)))
             })
         }
         UserVerb::Edit { id, name, user_type, fields } => Action::plan(async {
@@ -89,7 +88,7 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a UserVerb) -> Action
             let command =
                 Command::PutUsers { org: org.clone(), mode: PutMode::Edit, rows: vec![row] };
             let edits = edits(Edits::of_existing(target), fields)?;
-            let command = edits.after(context, org, changes_user.then_some(command)).await?;
+            let command = edits.after(org, changes_user.then_some(command));
             Ok(Plan { reads, ..Plan::from(vec![command]) })
         }),
         UserVerb::Move { ids, from_place, to_place } => Action::command(async {
@@ -332,7 +331,7 @@ async fn assign_roles(
     for user in concerned.users {
         let command =
             Command::AssignUserRoles { org: org.clone(), user, verb, roles: roles.clone() };
-        commands.push(widening::to_places(context, command, &concerned.places).await?);
+        commands.push(widening::to_places(command, &concerned.places));
     }
     Ok(combined(&org, commands))
 }

@@ -14,7 +14,6 @@ use bailiwick_policy::stored::{Attachment, AttachmentEdit, AttachmentKind, Attac
 use bailiwick_rpc::api::{At, AttachmentsRequest};
 
 use crate::api::{Api, CallError};
-use crate::context::{Context, versions};
 use crate::exit::CliError;
 use crate::input::build;
 use crate::output::show::object_of;
@@ -29,19 +28,14 @@ pub fn request(org: &OrgCode, target: ObjectId, at: At) -> AttachmentsRequest {
     }
 }
 
-/// Reads all pages of a request. Nodes that predate attachments have none.
+/// Reads all pages of a request.
 pub async fn read_all(
     api: &dyn Api,
     mut request: AttachmentsRequest,
 ) -> Result<Vec<Attachment>, CallError> {
     let mut all = Vec::new();
     loop {
-        let reply = match api.call(request.clone()).await {
-            Err(error) if error.is_unsupported() && request.cursor.is_none() => {
-                return Ok(all);
-            }
-            reply => reply?,
-        };
+        let reply = api.call(request.clone()).await?;
         all.extend(reply.attachments());
         if reply.next.is_none() {
             return Ok(all);
@@ -149,24 +143,8 @@ impl Edits {
     }
 
     /// Combines a command and the edits into one change. Without edits, that is the command itself.
-    pub async fn after(
-        self,
-        context: &Context<'_>,
-        org: OrgCode,
-        commands: impl IntoIterator<Item = Command>,
-    ) -> Result<Command, CliError> {
-        if let Some(edit) = self.edits.first() {
-            require_support(context, edit.kind()).await?;
-        }
+    pub fn after(self, org: OrgCode, commands: impl IntoIterator<Item = Command>) -> Command {
         let commands = Vec::from_iter(commands);
-        Ok(Compound { org, commands, attachments: self.edits }.into_command())
+        Compound { org, commands, attachments: self.edits }.into_command()
     }
-}
-
-/// Fails with advice if the cluster cannot store attachments, which older nodes would not explain.
-pub(crate) async fn require_support(
-    context: &Context<'_>,
-    kind: AttachmentKind,
-) -> Result<(), CliError> {
-    versions::require_version_2(context, &format!("changing the {kind}")).await
 }

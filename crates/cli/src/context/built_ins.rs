@@ -15,18 +15,16 @@ impl BuiltIns {
         if is_asked_for { Self::All } else { Self::InUse }
     }
 
-    /// Sends a read. Nodes that cannot leave out the unused objects return all.
+    /// Sends a read, or its variant that leaves out the unused objects.
     pub async fn call<C>(self, api: &dyn Api, request: C) -> Result<C::Reply, CallError>
     where
-        C: Call + Clone,
+        C: Call,
         InUse<C>: Call<Reply = C::Reply>,
     {
-        if self == Self::InUse
-            && let Some(reply) = api.call_if_supported(InUse(request.clone())).await?
-        {
-            return Ok(reply);
+        match self {
+            Self::All => api.call(request).await,
+            Self::InUse => api.call(InUse(request)).await,
         }
-        api.call(request).await
     }
 
     /// Tells the user of the CLI how to see what is left out.

@@ -27,8 +27,8 @@ pub fn assignments(all: &[Attachment]) -> impl Iterator<Item = (&UserGroupId, &S
     groups.flatten()
 }
 
-/// Reads the sets that a user, given as `user:ID`, inherits. Nodes that predate them have none, and
-/// an enforcement point, which may ask what a user can do, is not told about them.
+/// Reads the sets that a user, given as `user:ID`, inherits. An
+/// enforcement point, which may ask what a user can do, is not told about them.
 pub(crate) async fn inherited(
     api: &dyn Api,
     org: OrgCode,
@@ -38,9 +38,7 @@ pub(crate) async fn inherited(
     let request = RightsRequest { org: Some(org), subject, at: At::AtExactly(revision) };
     match api.call(request).await {
         Ok(reply) => Ok(reply.rights.inherited_sets.into_iter().map(Into::into).collect()),
-        Err(error) if error.is_unsupported() || error.code() == ApiError::FORBIDDEN => {
-            Ok(Vec::new())
-        }
+        Err(error) if error.code() == ApiError::FORBIDDEN => Ok(Vec::new()),
         Err(error) => Err(error),
     }
 }

@@ -1,8 +1,6 @@
 //! Resolves the people and places that commands and forms name. The node knows what a name means,
 //! and this module says what happens if it means nothing, or several things.
 
-mod older_nodes;
-
 use bailiwick_policy::decide::request::Subject;
 use bailiwick_policy::ids::{OrgCode, UserId};
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
@@ -179,9 +177,6 @@ impl Resolver<'_> {
             let request =
                 NamesRequest::new(self.org.clone(), kind, names.to_vec(), self.at.clone());
             all.extend(match self.api.call(request).await {
-                Err(error) if error.is_unsupported() => {
-                    older_nodes::meanings(self, kind, names).await?
-                }
                 // The command itself reports a wrong credential or organisation.
                 Err(error) if is_unseen(&error) || error.code() == ApiError::BAD_REQUEST => {
                     vec![Vec::new(); names.len()]

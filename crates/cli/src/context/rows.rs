@@ -1,6 +1,6 @@
 //! Reads all pages of rules, opening hours, placed memberships or assignable groups.
 
-use bailiwick_policy::ids::{OrgCode, Revision};
+use bailiwick_policy::ids::OrgCode;
 use bailiwick_policy::model::hours::Hours;
 use bailiwick_policy::stored::Stored;
 use bailiwick_rpc::api::{At, HoursFilter, RowsReply, RowsRequest};
@@ -56,32 +56,13 @@ where
     Ok(all)
 }
 
-/// Reads the rows that belong to an earlier read. Nodes that predate the request have none.
-pub(crate) async fn read_at_revision<Filter: Clone, Row>(
-    api: &dyn Api,
-    org: &OrgCode,
-    filter: Filter,
-    revision: Revision,
-) -> Result<RowsReply<Row>, CallError>
-where
-    RowsRequest<Filter>: Call<Reply = RowsReply<Row>>,
-{
-    match read_all(api, org, filter, At::AtExactly(revision)).await {
-        Err(error) if error.is_unsupported() => Ok(RowsReply::new(Vec::new(), None, revision)),
-        reply => reply,
-    }
-}
-
-/// Reads the opening hours of all places. Nodes that predate them have none.
+/// Reads the opening hours of all places.
 pub(crate) async fn read_hours(
     api: &dyn Api,
     org: &OrgCode,
     at: At,
 ) -> Result<Vec<Hours>, CallError> {
-    let objects = match read_all(api, org, HoursFilter::All, at).await {
-        Err(error) if error.is_unsupported() => Vec::new(),
-        reply => reply?.rows,
-    };
+    let objects = read_all(api, org, HoursFilter::All, at).await?.rows;
     let hours = objects.into_iter().filter_map(|object| match object {
         Stored::Hours(hours) => Some((*hours).clone()),
         _newer => None,

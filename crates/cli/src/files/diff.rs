@@ -1,4 +1,4 @@
-//! The `diff` command: how the policy differs between two revisions, or from a file.
+//! The `policy diff` command: how the policy differs between two revisions, or from a file.
 
 use std::path::Path;
 

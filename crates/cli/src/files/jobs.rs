@@ -1,4 +1,4 @@
-//! The `jobs` subcommand: lists the imports that were started on this machine.
+//! The `import jobs` subcommand: lists the imports that were started on this machine.
 
 use bailiwick_rpc::call::WhoAmIRequest;
 use serde::Serialize;

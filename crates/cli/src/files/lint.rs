@@ -1,5 +1,5 @@
-//! The `lint` command: finds what the rules allow but is probably a mistake, in an organisation or
-//! in a file. Findings are not errors, so the exit code is 0.
+//! The `policy lint` command: finds what the rules allow but is probably a mistake, in an
+//! organisation or in a file. Findings are not errors, so the exit code is 0.
 
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! The `test` subcommand: runs files of policy tests, optionally against a change.
+//! The `policy test` subcommand: runs files of policy tests, optionally against a change.
 
 use std::path::{Path, PathBuf};
 

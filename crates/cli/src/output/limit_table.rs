@@ -53,7 +53,7 @@ pub fn find_place(matrix: &ActionMatrix, place: &Place) -> LimitPlace {
     LimitPlace::new(place.clone(), name.to_owned(), Vec::new())
 }
 
-/// Where a right is granted, before its exceptions. Released nodes report only `places`.
+/// Where a right is granted, before its exceptions.
 pub fn granted_at(right: &ActionRight) -> &[Place] {
     if right.at.is_empty() { &right.places } else { &right.at }
 }

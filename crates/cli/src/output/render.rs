@@ -45,7 +45,7 @@ impl<T: Render + Serialize> Report for T {
 #[derive(Default)]
 pub(crate) struct Text {
     pub blocks: Vec<Block>,
-    /// Whether a person reads the text. Programs may depend on the released wording of tables.
+    /// Whether a person reads the text. Programs may depend on the wording of tables.
     pub is_for_terminal: bool,
 }
 

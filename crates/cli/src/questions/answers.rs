@@ -9,7 +9,6 @@ use bailiwick_policy::report::actions::ActionRight;
 use bailiwick_rpc::api::{At, CheckRequest};
 use bailiwick_rpc::call::{ActionsRequest, ExplainRequest};
 
-use super::who_can::read_actions;
 use super::words::{Access, Resolved};
 use crate::context::Context;
 use crate::output::limit_table::{clause, compare_amount};
@@ -47,7 +46,7 @@ pub(super) async fn limits(
     let place = request.context.place.clone();
     let at = At::AtExactly(decision.revision);
     let held = ActionsRequest::new(context.org.clone(), request.subject.clone(), place, at);
-    let mut rights = read_actions(context.api, held.with_rules()).await.unwrap_or_default();
+    let mut rights = context.api.call(held.with_rules()).await.unwrap_or_default();
     rights.retain(|it| it.entity.as_str() == asked.entity && *it.action == *asked.action);
 
     // With one limit, the failed test names it, unless that test only selects a currency or such.
@@ -96,7 +95,7 @@ pub(super) async fn held_rules(
 
     let at = At::AtExactly(decision.revision);
     let request = ActionsRequest::new(context.org.clone(), question.subject.clone(), None, at);
-    let rights = read_actions(context.api, request.with_rules()).await.unwrap_or_default();
+    let rights = context.api.call(request.with_rules()).await.unwrap_or_default();
 
     let is_asked = |it: &&ActionRight| it.entity.as_str() == entity && *it.action == **action;
     rights.iter().filter(is_asked).map(describe_right).collect()

@@ -1,15 +1,15 @@
-//! The `compare` command: how the rights of two subjects differ, at one revision.
+//! The `policy compare` command: how the rights of two subjects differ, at one revision.
 
 use bailiwick_admin::results::access::{Conditions, SubjectComparison};
 use bailiwick_admin::rights;
 use bailiwick_policy::impact::counted;
 use bailiwick_rpc::api::{CheckContext, WhatCanRequest};
+use bailiwick_rpc::call::ActionsRequest;
 
 use crate::args::Compare;
 use crate::context::Context;
 use crate::exit::CliError;
 use crate::output::render::{Render, Text};
-use crate::questions::who_can::read_actions;
 
 /// Compares two subjects.
 pub(crate) async fn compare(
@@ -28,7 +28,7 @@ pub(crate) async fn compare(
         ..WhatCanRequest::default()
     };
     let page = |request: WhatCanRequest| async move { Ok(context.api.call(request).await?) };
-    let actions = |request| read_actions(context.api, request);
+    let actions = |request: ActionsRequest| async move { Ok(context.api.call(request).await?) };
     rights::compare(&page, &actions, request, second).await
 }
 

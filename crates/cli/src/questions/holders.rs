@@ -6,12 +6,12 @@ use std::path::{Path, PathBuf};
 use bailiwick_admin::export::CsvError;
 use bailiwick_admin::results::holders::{GrantRow, PermittedSubject, WhoCanReport};
 use bailiwick_policy::impact::counted;
-use bailiwick_rpc::api::{CheckContext, HoldersReply, HoldersRequest, WhoCanRequest};
+use bailiwick_rpc::api::{CheckContext, HoldersReply, HoldersRequest};
 use bailiwick_rpc::call::HiddenHoldersRequest;
 use serde::Serialize;
 
 use crate::api::{Api, CallError};
-use crate::args::{SubjectOf, WhoCan};
+use crate::args::WhoCan;
 use crate::context::Context;
 use crate::escape::safe_json;
 use crate::exit::CliError;
@@ -78,31 +78,17 @@ pub(crate) async fn request(
 
 async fn read(context: &Context<'_>, args: &WhoCan) -> Result<WhoCanReport, CliError> {
     let request = request(context, args).await?;
-    let mut caveats = Vec::new();
     let limit = args.limit.unwrap_or(usize::MAX);
-    let complete_page = async |request: HoldersRequest| context.api.call(request).await;
-    let mut found = match read_pages(complete_page, request.clone(), limit).await {
-        Err(error) if error.is_unsupported() => {
-            caveats.extend(upgrade_caveat(args));
-            let page = async |request: HoldersRequest| {
-                context.api.call(WhoCanRequest::from(request)).await.map(HoldersReply::from)
-            };
-            let found = read_pages(page, request.clone(), limit).await?;
-            HoldersReply { visible_only: context.sees_a_part().await, ..found }
-        }
-        found => found?,
-    };
+    let mut found = read_pages(context.api, request.clone(), limit).await?;
     let more = found.next.is_some() || found.rows.len() > limit;
     found.rows.truncate(limit);
     let hidden = count_hidden(context.api, request, &found).await?;
 
     let mut report = WhoCanReport::from(found);
     hidden.into_iter().for_each(|users| report.set_hidden_users(users));
-    caveats.append(&mut report.caveats);
     Ok(WhoCanReport {
         more,
-        complete: !more && caveats.is_empty(),
-        caveats,
+        complete: !more && report.caveats.is_empty(),
         as_of: context.common.pinned_time().map(Into::into),
         ..report
     })
@@ -110,31 +96,18 @@ async fn read(context: &Context<'_>, args: &WhoCan) -> Result<WhoCanReport, CliE
 
 /// Reads the first page, and further ones until there are `limit` subjects.
 async fn read_pages(
-    page: impl AsyncFn(HoldersRequest) -> Result<HoldersReply, CallError>,
+    api: &dyn Api,
     request: HoldersRequest,
     limit: usize,
 ) -> Result<HoldersReply, CallError> {
-    let mut found = page(HoldersRequest { max: limit.max(1), ..request.clone() }).await?;
+    let mut found = api.call(HoldersRequest { max: limit.max(1), ..request.clone() }).await?;
     while found.next.is_some() && found.rows.len() < limit {
         let (cursor, max) = (found.next.clone(), limit - found.rows.len());
-        let reply = page(HoldersRequest { cursor, max, ..request.clone() }).await?;
+        let reply = api.call(HoldersRequest { cursor, max, ..request.clone() }).await?;
         found.rows.extend(reply.rows);
         found.next = reply.next;
     }
     Ok(found)
-}
-
-/// Nodes without `holders` list only the users who are permitted at the place as a whole.
-fn upgrade_caveat(args: &WhoCan) -> Option<String> {
-    let place = args.asked.place.as_deref().unwrap_or("the organisation");
-    let is_indivisible = place.starts_with("store:") || place.starts_with("till:");
-    if is_indivisible || args.kind.is_some_and(|kind| kind != SubjectOf::User) {
-        return None;
-    }
-    Some(format!(
-        "users who are permitted in only part of {place} may be missing: upgrade the nodes for a \
-         complete list"
-    ))
 }
 
 pub(crate) fn csv_text(csv: Result<Vec<u8>, CsvError>) -> Result<String, CliError> {
@@ -232,7 +205,7 @@ pub async fn count_hidden(
         return Ok(None);
     }
 
-    api.call_if_supported(HiddenHoldersRequest::new(request)).await
+    api.call(HiddenHoldersRequest::new(request)).await.map(Some)
 }
 
 fn limit_note(report: &WhoCanReport) -> Option<String> {

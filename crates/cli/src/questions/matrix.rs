@@ -1,4 +1,5 @@
-//! The `matrix` command: reads a whole permission matrix at one revision, and prints or saves it.
+//! The `policy matrix` command: reads a whole permission matrix at one revision, and prints or
+//! saves it.
 
 pub(crate) mod actions;
 mod text;

@@ -7,11 +7,10 @@ use bailiwick_admin::results::actions::ConditionalAction;
 use bailiwick_admin::results::people::GroupSet;
 use bailiwick_admin::rights::read_rights;
 use bailiwick_rpc::api::{CheckContext, ScopesRequest, WhatCanRequest};
-use bailiwick_rpc::call::{ActionsReply, ActionsRequest, WhoAmIRequest};
+use bailiwick_rpc::call::WhoAmIRequest;
 use serde::Serialize;
 use serde_json::Value;
 
-use crate::api::Api;
 use crate::args::WhatCan;
 use crate::context::{Context, group_sets};
 use crate::exit::{CliError, Exit};
@@ -57,20 +56,12 @@ pub(crate) async fn what_can(
     let page = |request| context.api.call(request);
     let mut report = WhatCanReport::from(read_rights(&page, request.clone(), args.limit).await?);
     if let Some(actions) = report.actions_request(request) {
-        report.add_actions(&read_actions(context.api, actions).await?);
+        report.add_actions(&context.api.call(actions).await?);
     }
     let reason = report.closed.unwrap_or_default();
     let unknown_target = unknown_target(reason, &subject, place.as_deref(), None);
     let inherited_sets = inherited_sets(context, subject, &report).await?;
     Ok(WhatCanView { report, inherited_sets, unknown_target })
-}
-
-/// Reads the actions of a subject. A node that does not offer them has none.
-pub(crate) async fn read_actions(
-    api: &dyn Api,
-    request: ActionsRequest,
-) -> Result<ActionsReply, CliError> {
-    Ok(api.call_if_supported(request).await?.unwrap_or_default())
 }
 
 /// Adds a section that lists actions, if there are any.

@@ -18,7 +18,7 @@ use crate::context::{Context, group_sets, rows};
 use crate::exit::CliError;
 use crate::output::render::{Render, Text};
 use crate::output::show;
-use crate::questions::who_can::{SCOPE_COLUMNS, read_actions, render_actions};
+use crate::questions::who_can::{SCOPE_COLUMNS, render_actions};
 use crate::time::moment;
 
 const PLACED_COLUMNS: [&str; 4] = ["group", "place", "from", "until"];
@@ -53,7 +53,7 @@ async fn placed_memberships(
     user: &UserId,
 ) -> Result<Vec<PlacedMembershipRecord>, CliError> {
     let filter = PlacedMemberFilter { user: Some(user.clone()), ..PlacedMemberFilter::default() };
-    let reply = rows::read_at_revision(api, &held.org, filter, held.revision).await?;
+    let reply = rows::read_all(api, &held.org, filter, At::AtExactly(held.revision)).await?;
     Ok(reply.rows.into_iter().map(Into::into).collect())
 }
 
@@ -64,7 +64,7 @@ async fn rules(
 ) -> Result<Vec<ConditionalAction>, CliError> {
     let at = At::AtExactly(held.revision);
     let request = ActionsRequest::new(Some(held.org.clone()), subject, None, at).with_rules();
-    let actions = read_actions(api, request).await?;
+    let actions = api.call(request).await?;
     Ok(actions.iter().filter(|action| action.rule.is_some()).map(Into::into).collect())
 }
 

@@ -1,8 +1,7 @@
-//! The `audit`, `diff` and `undo` commands.
+//! The `audit` and `undo` commands.
 
 mod feed;
 pub mod history;
-mod legacy_feed;
 pub(crate) mod retention;
 pub mod rights;
 mod sentences;
@@ -171,10 +170,7 @@ async fn ensure_org_exists(context: &Context<'_>, org: &OrgCode) -> Result<(), C
         Err(CliError::Call(error)) if error.code() == ApiError::FORBIDDEN => {
             let query = AuditQuery { org: Some(org.clone()), max: 1, ..AuditQuery::default() };
             let request = AuditFeedRequest { query, start: FeedStart::Now, wait_ms: 0 };
-            match context.api.call_if_supported(request).await? {
-                Some(_) => Ok(()),
-                None => Err(error.into()),
-            }
+            Ok(context.api.call(request).await.map(drop)?)
         }
         result => result.map(drop),
     }
@@ -231,9 +227,6 @@ struct AuditView {
     /// The cells of the table for a terminal.
     #[serde(skip)]
     sentence_rows: Vec<Vec<String>>,
-    /// Whether the nodes left out the relations of the requested object.
-    #[serde(skip)]
-    lacks_relations: bool,
 }
 
 async fn list(
@@ -242,12 +235,11 @@ async fn list(
     limit: usize,
     page: impl AsyncFn(AuditQuery) -> Result<HistoryReply, CallError>,
 ) -> Result<AuditView, CliError> {
-    let (mut entries, mut rows, mut lacks_relations) = (Vec::new(), Vec::new(), false);
+    let (mut entries, mut rows) = (Vec::new(), Vec::new());
     let (mut reply, mut more) = (AuditReply::default(), true);
     while more && entries.len() < limit {
         query.max = (limit - entries.len()).min(AUDIT_PAGE_MAX);
         let found = page(query.clone()).await?;
-        lacks_relations |= found.object != query.object;
         for entry in &found.page.entries {
             let record = AuditRecord::with_events(entry, &found.events);
             rows.extend(table_rows(&record, query.object.as_ref()));
@@ -265,15 +257,7 @@ async fn list(
 
     let AuditReply { next, floor, revision, in_force, .. } = reply;
     let page = AuditPage { entries, next, floor, revision, in_force };
-    Ok(AuditView {
-        page,
-        oldest_first: query.oldest_first,
-        more,
-        empty,
-        rows,
-        sentence_rows,
-        lacks_relations,
-    })
+    Ok(AuditView { page, oldest_first: query.oldest_first, more, empty, rows, sentence_rows })
 }
 
 impl Render for AuditView {
@@ -284,9 +268,6 @@ impl Render for AuditView {
                 text.table(&sentences::COLUMNS, self.sentence_rows.iter().cloned());
             }
             None => text.table(&COLUMNS, self.rows.iter().cloned()),
-        }
-        if self.lacks_relations {
-            text.note(history::OWN_CHANGES_ONLY);
         }
         if let Some(revision) = self.page.in_force {
             text.note(format!(

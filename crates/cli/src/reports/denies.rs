@@ -1,5 +1,5 @@
-//! The `denies` command: the requests that the nodes have denied recently, or would have denied
-//! without observe mode.
+//! The `audit denies` command: the requests that the nodes have denied recently, or would have
+//! denied without observe mode.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,13 +10,13 @@ use bailiwick_policy::action_resource::{failed_rule, failed_test};
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::impact::counted;
 use bailiwick_rpc::api::{
-    At, CheckContext, CheckRequest, DENIES_MAX, Denial, DenialsReply, DenialsRequest, DeniesRequest,
+    At, CheckContext, CheckRequest, DENIES_MAX, Denial, DenialsReply, DenialsRequest,
 };
 use bailiwick_rpc::call::ExplainRequest;
 use serde::Serialize;
 use tokio::time::sleep;
 
-use crate::api::{Api, CallError};
+use crate::api::CallError;
 use crate::args::Denies;
 use crate::context::Context;
 use crate::context::instants::Concerned;
@@ -89,26 +89,13 @@ pub(crate) struct DeniesView {
 /// Reads the recently denied calls.
 pub(crate) async fn list(context: &Context<'_>, args: &Denies) -> Result<DeniesView, CliError> {
     let request = request(context, args, args.limit).await?;
-    let mut reply = read(context.api, request.clone()).await?;
-    reply.rows.retain(|row| is_selected(&request, row));
-    let mut report = DeniesReport::from(reply);
+    let mut report = DeniesReport::from(context.api.call(request).await?);
     if args.explain {
         for row in &mut report.rows {
             explain(context, row).await?;
         }
     }
     Ok(DeniesView { report, is_explained: args.explain })
-}
-
-/// Reads denials. Nodes that lack `denials` report them without places and revisions.
-pub async fn read(api: &dyn Api, request: DenialsRequest) -> Result<DenialsReply, CallError> {
-    if let Some(reply) = api.call_if_supported(request.clone()).await? {
-        return Ok(reply);
-    }
-
-    let mut reply = DenialsReply::from(api.call(DeniesRequest::from(request.clone())).await?);
-    reply.rows.retain(|row| is_selected(&request, row));
-    Ok(reply)
 }
 
 /// Says which test a recorded request has failed, if any. Deciding the request again cannot tell,
@@ -163,16 +150,14 @@ pub(crate) async fn follow(
     let (mut printed, mut silent, mut is_first) = (Printed::default(), Vec::<u64>::new(), true);
     let request = request(context, args, DENIES_MAX).await?;
     loop {
-        let reply = read(context.api, request.clone()).await;
+        let reply = context.api.call(request.clone()).await;
         if let Some(reply) = patience.hear(reply).await? {
             if silent != reply.silent {
                 out.note(&silence(&reply.silent))?;
                 silent.clone_from(&reply.silent);
             }
             // Print the oldest first.
-            let rows: Vec<&Denial> =
-                reply.rows.iter().filter(|row| is_selected(&request, row)).collect();
-            for (at, row) in rows.into_iter().enumerate().rev() {
+            for (at, row) in reply.rows.iter().enumerate().rev() {
                 let is_new =
                     if is_first { at < args.limit } else { !printed.has(row, &reply.answered_by) };
                 if is_new {
@@ -201,12 +186,6 @@ async fn request(
     let observed = if args.observed { Some(true) } else { args.denied.then_some(false) };
     let since = context.instant("--since", args.since.as_ref(), &Concerned::default()).await?;
     Ok(DenialsRequest { org: context.org.clone(), text: args.text.clone(), max, observed, since })
-}
-
-/// Applies the filters that older nodes ignore.
-fn is_selected(request: &DenialsRequest, row: &Denial) -> bool {
-    request.observed.is_none_or(|observed| row.observed == observed)
-        && request.since.is_none_or(|since| row.last >= since)
 }
 
 impl Render for DeniesView {

@@ -1,6 +1,6 @@
-//! The `usage` command: when grants were last used. Each node counts by itself, and a grant that no
-//! node has seen in use may still be needed, so the report names the nodes that answered and the
-//! period that they cover.
+//! The `audit usage` command: when grants were last used. Each node counts by itself, and a grant
+//! that no node has seen in use may still be needed, so the report names the nodes that answered
+//! and the period that they cover.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -58,9 +58,8 @@ pub(crate) async fn usage(context: &Context<'_>, args: &Usage) -> Result<UsageRe
     {
         uncovered_days = Some(days);
     }
-    let followers =
-        context.api.call_if_supported(FollowersRequest::new(request.org, At::Local)).await?;
-    let silent_followers = followers.map(|reply| not_current(&reply)).unwrap_or_default();
+    let followers = context.api.call(FollowersRequest::new(request.org, At::Local)).await?;
+    let silent_followers = not_current(&followers);
     Ok(UsageReport {
         silent_followers,
         rows,

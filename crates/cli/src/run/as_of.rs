@@ -1,7 +1,6 @@
 //! The `--as-of` flag: resolves a time to the revision that a report then reads.
 
-use bailiwick_policy::ids::{Revision, Tick};
-use bailiwick_rpc::api::{At, AuditQuery, RevisionAtRequest};
+use bailiwick_rpc::api::{At, RevisionAtRequest};
 
 use crate::args::{
     AsOf, AuditVerb, CatalogueVerb, ClusterVerb, Common, GroupVerb, PolicyVerb, ProposalVerb,
@@ -46,12 +45,11 @@ pub(crate) async fn pin(
     let time = as_of.time(context.now().await?, stores.as_ref());
     let time = time.map_err(|error| CliError::Usage(format!("--as-of: {error}")))?;
     let request = RevisionAtRequest { org: context.org.clone(), time };
-    let (revision, is_overdue) = match context.api.call_if_supported(request).await? {
-        Some(reply) => (reply.revision, reply.has_overdue_limits),
-        None => (revision_in_audit_log(context, time).await?, false),
-    };
+    let reply = context.api.call(request).await?;
+    let revision = reply.revision;
+
     let mut notes = vec![format!("as of {}: revision {revision}", moment(time))];
-    if is_overdue {
+    if reply.has_overdue_limits {
         notes.push(format!("warning: {OVERDUE}"));
     }
     let common = Common {
@@ -113,21 +111,4 @@ fn ensure_reads_the_past(context: &Context<'_>, subcommand: &Subcommand) -> Resu
             _ => refuse(context.common),
         },
     }
-}
-
-/// Finds the revision on nodes that lack `revision_at`.
-async fn revision_in_audit_log(context: &Context<'_>, time: Tick) -> Result<Revision, CliError> {
-    let query = AuditQuery {
-        until: Some(Tick(time.0.saturating_add(1))),
-        max: 1,
-        at: At::Linearizable,
-        ..AuditQuery::default()
-    };
-    context.api.call(query).await?.in_force.ok_or_else(|| {
-        CliError::Local(format!(
-            "no revision found for {}: specify a time within the retained history, or upgrade the \
-             nodes",
-            moment(time)
-        ))
-    })
 }

@@ -4,9 +4,9 @@ use bailiwick_admin::schedule::{Due, DueError};
 use bailiwick_policy::ids::Tick;
 
 use crate::args::{Common, Mode, Subcommand};
+use crate::context::Context;
 use crate::context::instants::Concerned;
 use crate::context::machine::machine_zone;
-use crate::context::{Context, versions};
 use crate::exit::{CliError, Exit};
 use crate::output::out::Out;
 use crate::run::{self, as_of, dispatch};
@@ -25,7 +25,6 @@ pub(super) async fn schedule(
     // A duration counts from the time in the request ID, so that a retry is the same command.
     let request_id = context.request_id().await?;
     let due = due(context, when, subcommand, request_id.made_at()).await?;
-    versions::require_version_2(context, "a scheduled change").await?;
     if !out.json {
         out.note(&format!("due {}", due.describe(context.now().await?)))?;
     }
@@ -63,7 +62,7 @@ async fn due(
     subcommand: &Subcommand,
     now: Tick,
 ) -> Result<Due, CliError> {
-    let to_usage = |error| CliError::Usage(format!("--when: {error}"));
+    let to_usage = |error: DueError| CliError::Usage(format!("--when: {error}"));
     if !is_local(when) {
         return Due::parse(when, None, machine_zone().as_deref(), now).map_err(to_usage);
     }

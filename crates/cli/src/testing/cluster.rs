@@ -199,13 +199,16 @@ fn change_sets(sets: &mut MemberSets, change: &MemberChange) {
 }
 
 pub(super) fn report(fake: &Fake) -> VersionReport {
-    let old = fake.old_builds.borrow();
+    let others = fake.other_builds.borrow();
     let member = |id| {
         if fake.dead.borrow().contains(&id) {
             return MemberVersion { id, error: Some("no answer".into()), ..Default::default() };
         }
-        let build = if old.contains(&id) { Build::UNVERSIONED } else { Build::current("5e1f07c3") };
-        let cluster_version = Some(fake.cluster_version.get());
+        let mut build = Build::current("5e1f07c3");
+        if others.contains(&id) {
+            build.supports.max = ClusterVersion::V4;
+        }
+        let cluster_version = Some(fake.version());
         MemberVersion { id, name: None, build: Some(build), cluster_version, error: None }
     };
     VersionReport { nodes: (1..=3).map(member).collect() }
@@ -213,9 +216,8 @@ pub(super) fn report(fake: &Fake) -> VersionReport {
 
 pub(super) fn upgrade(fake: &Fake, request: UpgradeRequest) -> Result<UpgradeReply, CallError> {
     fake.upgrades.borrow_mut().push(request.clone());
-    fake.ensure_upgraded()?;
     let report = report(fake);
-    let from = fake.cluster_version.get();
+    let from = fake.version();
     let to = VersionRange::SUPPORTED.max;
     if from == to {
         return Ok(UpgradeReply { from, to, report, ..UpgradeReply::default() });
@@ -226,7 +228,7 @@ pub(super) fn upgrade(fake: &Fake, request: UpgradeRequest) -> Result<UpgradeRep
     let enables = vec!["the audit log records membership changes".to_owned()];
     let mut reply = UpgradeReply { from, to, revision: None, enables, report };
     if !request.dry_run {
-        fake.cluster_version.set(to);
+        fake.set_version(to);
         let revision = Revision(fake.revision().0 + 1);
         fake.state.borrow_mut().revision = revision;
         fake.rows.borrow_mut().push(AuditRow {

@@ -95,9 +95,8 @@ pub struct Fake {
     pub faults: Shared<VecDeque<CallError>>,
     /// Changes of members that were requested.
     pub members: Shared<Vec<MemberChangeRequest>>,
-    pub cluster_version: Shared<ClusterVersion>,
-    /// Nodes whose build predates cluster versions.
-    pub old_builds: Shared<Vec<u64>>,
+    /// Nodes whose build lacks the newest cluster version.
+    pub other_builds: Shared<Vec<u64>>,
     /// Upgrades that were requested.
     pub upgrades: Shared<Vec<UpgradeRequest>>,
     /// How often a backup breaks off after its first piece.
@@ -123,7 +122,7 @@ pub struct Fake {
     /// The audit.
     pub rows: Shared<Vec<AuditRow>>,
     /// The next answers of the deny feed.
-    pub denies: Shared<VecDeque<Result<DeniesReply, CallError>>>,
+    pub denies: Shared<VecDeque<Result<DenialsReply, CallError>>>,
     /// Used grants as text, and when each was last used.
     pub used: Shared<Vec<(String, Tick)>>,
     /// Whether every node has recorded all uses. Otherwise node 1 has missed some, and node 3 does
@@ -155,8 +154,7 @@ impl Fake {
             mute: Shared::default(),
             faults: Shared::default(),
             members: Shared::default(),
-            cluster_version: Shared::new(VersionRange::SUPPORTED.max),
-            old_builds: Shared::default(),
+            other_builds: Shared::default(),
             upgrades: Shared::default(),
             breaks: Shared::default(),
             dead: Shared::default(),
@@ -189,6 +187,7 @@ impl Fake {
         let command =
             Command::InitCluster { cluster: CLUSTER.into(), operator: Secret::TokenHash([1; 32]) };
         fake.execute(Actor::System, fake.new_request_id(), command, Vec::new(), None);
+        fake.set_version(VersionRange::SUPPORTED.max);
         let operator = fake.state.borrow().credentials.keys().next().cloned();
         Self { actor: operator.expect("the first operator"), ..fake }
     }
@@ -202,16 +201,15 @@ impl Fake {
         };
         *fake.state.borrow_mut() = self.state.borrow().clone();
         *fake.rows.borrow_mut() = self.rows.borrow().clone();
-        fake.cluster_version.set(self.cluster_version.get());
         fake
     }
 
-    /// Sets the version of the state. Below version 4 the nodes report the newest one, so that
-    /// their own rejections are tested.
+    pub fn version(&self) -> ClusterVersion {
+        self.state.borrow().cluster_version
+    }
+
     pub fn set_version(&self, version: ClusterVersion) {
         self.state.borrow_mut().cluster_version = version;
-        let is_reported = version >= ClusterVersion::V4;
-        self.cluster_version.set(if is_reported { version } else { VersionRange::SUPPORTED.max });
     }
 
     /// The same cluster, called with another credential.

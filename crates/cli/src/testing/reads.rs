@@ -17,25 +17,12 @@ use crate::run::offline;
 /// The rows in a page of most reports, so that callers have to read on.
 const SHORT_PAGE: usize = 2;
 
-/// The reads that fail if all three nodes are in `old_builds`.
-const NEWER_READS: [&str; 6] = [
-    AttachmentsRequest::NAME,
-    AuditFeedRequest::NAME,
-    DirectoriesRequest::NAME,
-    HistoryRequest::NAME,
-    TestChecksRequest::NAME,
-    VersionsRequest::NAME,
-];
-
 impl Fake {
     pub(super) async fn serve(
         &self,
         name: &str,
         mut request: Message,
     ) -> Result<Message, CallError> {
-        if NEWER_READS.contains(&name) {
-            self.ensure_upgraded()?;
-        }
         self.next_fault().await?;
         if let Some(reply) = self.scripted_reply(name) {
             return reply;
@@ -51,16 +38,9 @@ impl Fake {
         Ok(reply)
     }
 
-    /// Fails like a cluster whose nodes all run an old build, if the test has made it one.
-    pub(super) fn ensure_upgraded(&self) -> Result<(), CallError> {
-        if self.old_builds.borrow().len() == 3 { Err(unsupported()) } else { Ok(()) }
-    }
-
     fn scripted_reply(&self, name: &str) -> Option<Result<Message, CallError>> {
-        let next = || self.denies.borrow_mut().pop_front();
         match name {
-            DeniesRequest::NAME => Some(next()?.map(boxed)),
-            DenialsRequest::NAME => Some(next()?.map(DenialsReply::from).map(boxed)),
+            DenialsRequest::NAME => Some(self.denies.borrow_mut().pop_front()?.map(boxed)),
             _ => None,
         }
     }
@@ -78,7 +58,7 @@ impl Fake {
         limit!(page, AuditQuery: max, AuditFeedRequest: query.max, HistoryRequest: query.max);
         limit!(page, HoldersRequest: max, ReviewRequest: max);
         limit!(SHORT_PAGE, AttachmentsRequest: max, ScopesRequest: max);
-        limit!(SHORT_PAGE, UsageRequest: max, WhoCanRequest: max);
+        limit!(SHORT_PAGE, UsageRequest: max);
     }
 
     fn edit_reply(&self, reply: &mut dyn Any) {
@@ -99,8 +79,6 @@ impl Fake {
         self.state.borrow().orgs.keys().next().cloned()
     }
 
-    /// The cluster knows neither `verify_audit` nor `check_assuming`, like a node of release
-    /// 4a0de200.
     async fn dispatch(&self, mut request: Message) -> Result<Message, CallError> {
         macro_rules! serve {
             ($kind:ty, |$request:pat_param| $reply:expr) => {
@@ -120,9 +98,6 @@ impl Fake {
         serve!(StatusRequest, |status| self.cluster_status(status.hashes));
         serve!(VersionsRequest, |_| cluster::report(self));
         serve!(WatchRequest, |watch| self.watch(watch).await?);
-        if request.is::<AssumedChecksRequest>() {
-            return Err(unsupported());
-        }
         if let Some(org @ None) = org_of_check(&mut *request) {
             *org = self.first_org().map(|org| org.to_string());
         }
@@ -162,7 +137,7 @@ fn to_error(error: Error) -> CallError {
 }
 
 fn unsupported() -> CallError {
-    CallError::new(ApiError::UNSUPPORTED, "upgrade the nodes")
+    CallError::new(ApiError::UNSUPPORTED, "the test cluster does not serve this read")
 }
 
 /// The organisation that a request for decisions names.

@@ -1,6 +1,5 @@
 //! External IDs, service accounts, action tables and search rights on the command line.
 
-use bailiwick_policy::version::ClusterVersion;
 use serde_json::json;
 
 use super::assert_has;
@@ -11,7 +10,7 @@ use crate::testing::Fake;
 const ROWS: &str = "--row 'view[resource.void=true]=todo.todo_manage' --row view=todo.todo_read";
 
 fn acme() -> Fake {
-    let fake = Fake::acme_at(ClusterVersion::V3);
+    let fake = Fake::acme();
     done(&fake, "access-control entity create todo");
     fake
 }
@@ -140,15 +139,4 @@ fn an_export_has_the_attachments_of_all_pages() {
     let text = done(&fake, "export org").stdout;
     assert_eq!(text.matches("service-account: true").count(), 3, "{text}");
     assert_has(&text, "external-id: id-c");
-}
-
-#[test]
-fn nodes_that_predate_attachments_have_none_and_are_sent_none() {
-    let fake = Fake::acme();
-    fake.old_builds.set(vec![1, 2, 3]);
-    assert_eq!(fields(&fake, "user show ada", &["external_id", "service_account"]), "null false");
-    done(&fake, "export org");
-    let seen = run(&fake, "user create ci --service-account");
-    assert_has(&seen.stderr, "requires cluster version 2");
-    assert!(fake.arrived.borrow().is_empty());
 }

@@ -1,14 +1,17 @@
 //! Unused built-in objects stay out of text output until they are asked for.
 
-use bailiwick_rpc::api::ApiError;
-
-use super::{in_acme, shelled};
-use crate::api::CallError;
+use super::shelled;
 use crate::exit::Exit;
 use crate::testing::Fake;
 
-const NOUNS: [&str; 6] =
-    ["access-group", "permission-set", "access-control", "role", "scope", "module"];
+const NOUNS: [&str; 6] = [
+    "access-group",
+    "permission-set",
+    "access-control",
+    "role",
+    "access-control scope",
+    "org module",
+];
 
 fn new_org() -> Fake {
     let fake = Fake::acme();
@@ -31,7 +34,7 @@ fn a_new_organisation_looks_empty_except_in_json() {
     let matrices = ["access-groups", "permission-sets", "users", "access-controls", "roles"]
         .map(|kind| format!("policy matrix {kind}"));
 
-    for line in lists.into_iter().chain(matrices).chain(["lint".to_owned()]) {
+    for line in lists.into_iter().chain(matrices).chain(["policy lint".to_owned()]) {
         let with = |flags: &str| output(&fake, &format!("{line} {flags}"));
         assert_eq!(with(""), "", "{line}");
         assert_ne!(with("--built-in"), "", "{line}");
@@ -63,13 +66,4 @@ fn an_object_appears_once_it_is_used_and_in_a_comparison_with_that_time() {
     assert_eq!(output(&fake, "policy matrix users"), "");
     let comparison = output(&fake, &format!("policy matrix users --compare-with {assigned}"));
     assert!(comparison.contains("MemberCare Create"), "{comparison}");
-}
-
-#[test]
-fn an_older_node_lists_all_objects() {
-    let fake = Fake::acme();
-    let all = in_acme::done(&fake, "role list --built-in").stdout;
-
-    fake.faults.borrow_mut().push_back(CallError::new(ApiError::UNSUPPORTED, "upgrade the nodes"));
-    assert_eq!(in_acme::done(&fake, "role list").stdout, all);
 }

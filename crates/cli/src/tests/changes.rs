@@ -150,7 +150,9 @@ fn what_is_not_known_is_said_with_the_id_to_ask_by() {
 #[test]
 fn the_id_that_is_told_is_the_one_in_the_audit_and_finds_the_outcome() {
     let fake = Fake::acme();
-    for line in ["store allocate --group Instore north-7", "allocate --group Instore --zone east"] {
+    for line in
+        ["store allocate --group Instore north-7", "store allocate --group Instore --zone east"]
+    {
         let told = |id: &str| done(&fake, &format!("{line} --json --request-id {id}")).json();
         let first = told("01HF7YAT00ABCDEFGHJKMNPQRS");
         let id = first["request_id"].as_str().expect("an id");
@@ -205,8 +207,8 @@ fn a_retry_changes_nothing_that_others_have_changed_since() {
     let with_id =
         |line: &str| done(&fake, &format!("{line} --request-id 01HF7YAT00ABCDEFGHJKMNPQRS")).stdout;
     for (line, after) in [
-        ("store allocate --group Instore --from-group POS", "allocate --group POS north-8"),
-        ("store allocate --group Admin --zone north", "allocate --group POS north-7"),
+        ("store allocate --group Instore --from-group POS", "store allocate --group POS north-8"),
+        ("store allocate --group Admin --zone north", "store allocate --group POS north-7"),
         (
             "cluster catalogue allow-host login.example.com",
             "cluster catalogue allow-host login.example.com --remove",
@@ -445,7 +447,7 @@ fn a_token_is_shown_once_and_its_hash_is_what_travels() {
 
 #[test]
 fn the_undo_of_a_retention_period_is_refused_whatever_organisation_is_named() {
-    let fake = Fake::acme_at(bailiwick_policy::version::ClusterVersion::V3);
+    let fake = Fake::acme();
     done(&fake, "audit retention 30d --yes");
     let refused = bailiwick(&fake, &format!("--org acme undo {}", fake.revision()));
     assert!(refused.stderr.contains("not_undoable"), "{refused:?}");
@@ -499,7 +501,7 @@ fn app_19_a_key_is_handed_over_also_by_a_command_that_is_interrupted() {
 
 #[test]
 fn a_credential_can_be_proved_by_a_certificate() {
-    let fake = Fake::acme_at(bailiwick_policy::version::ClusterVersion::V3);
+    let fake = Fake::acme();
     let authority = Authority::create("c").expect("an authority");
     let issued = authority.issue_operator("ines").expect("a certificate");
     let (file, _) = issued.write(fake.jobs.path(), "ines").expect("written");

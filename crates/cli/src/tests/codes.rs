@@ -5,7 +5,6 @@ use bailiwick_admin::export::rows_to_csv;
 use bailiwick_admin::parse::{parse_at, parse_delimiter, parse_endpoint, parse_object};
 use bailiwick_policy::catalogue::authored;
 use bailiwick_policy::object::Platform;
-use bailiwick_policy::version::ClusterVersion;
 use serde_json::json;
 
 use super::file;
@@ -35,7 +34,7 @@ const MISTAKES: [&str; 17] = [
 ];
 
 fn with_mistakes() -> Fake {
-    let fake = Fake::acme_at(ClusterVersion::V4);
+    let fake = Fake::acme();
     for line in MISTAKES {
         done(&fake, line);
     }
@@ -107,7 +106,7 @@ fn lint_reports_a_dot_segment_and_a_dropped_role_with_the_released_codes() {
 
 #[test]
 fn an_import_of_users_has_notes_with_the_released_codes() {
-    let fake = Fake::acme_at(ClusterVersion::V4);
+    let fake = Fake::acme();
     done(&fake, "user-group create Cashiers");
     let notes = |arguments, text| imported(&fake, arguments, text).json()["notes"]["users"].take();
 

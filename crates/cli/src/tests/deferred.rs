@@ -1,6 +1,5 @@
 //! A proposal or a schedule is previewed as it will run, and keeps its warnings after that.
 
-use bailiwick_policy::version::ClusterVersion;
 use serde_json::Value;
 
 use super::access_rules::rules::signed_in;
@@ -13,7 +12,7 @@ const REMAINS: &str = "so these remain: `user:kit in supervisors at store:north-
 
 /// `ada` and `bob` are owners, `avery` is an auditor, and `nora` is the northern admin.
 fn shop() -> Fake {
-    let fake = Fake::acme_at(ClusterVersion::V5);
+    let fake = Fake::acme();
     for line in [
         "user-group create Cashiers",
         "user-group create Supervisors",

@@ -2,7 +2,6 @@
 
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::report::fleet::{Contact, Processes};
-use bailiwick_policy::version::ClusterVersion;
 use proptest::collection::vec;
 use proptest::prelude::*;
 
@@ -15,7 +14,7 @@ const WAITING: &str = "user suspend kit --wait-for-followers 1s";
 
 /// Kit works at the first shop, whose admin is Max.
 fn chain() -> Fake {
-    let fake = Fake::acme_at(ClusterVersion::V4);
+    let fake = Fake::acme();
     for line in [
         "store create far-1 --name Far",
         "user create kit --place store:north-7",

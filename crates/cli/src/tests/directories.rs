@@ -4,7 +4,6 @@ use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::directory::{DirectoryGroup, DirectoryUser, Provision};
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::report::overview::summarize_change;
-use bailiwick_policy::version::ClusterVersion;
 use serde_json::json;
 
 use super::in_acme::{done, run};
@@ -14,7 +13,7 @@ use crate::testing::Fake;
 
 /// An organisation with the directory `okta`, and the unlinked users `bob` and `cy`.
 fn acme() -> Fake {
-    let fake = Fake::acme_at(ClusterVersion::V3);
+    let fake = Fake::acme();
     done(&fake, "directory create okta --name Okta --place zone:north --key-id okta-1");
     done(&fake, "user create bob --name Bob --email bob@acme.example --place org");
     done(&fake, "user create cy --name Cy --email cy@acme.example --place org");
@@ -212,16 +211,4 @@ fn lint_finds_linked_owners_unlinked_members_and_the_keys_of_leavers() {
     assert_eq!(findings(&as_ada), ["owners_all_linked org:acme"]);
     deactivate(&as_ada, "cy");
     assert!(findings(&as_ada).contains(&"credential_creator_inactive credential:gate".to_owned()));
-}
-
-#[test]
-fn every_verb_explains_that_it_needs_cluster_version_2() {
-    for old_builds in [vec![], vec![1, 2, 3]] {
-        let fake = Fake::acme_at(ClusterVersion::V1);
-        fake.cluster_version.set(ClusterVersion::V1);
-        fake.old_builds.set(old_builds);
-        for verb in ["create okta --place org", "list", "show okta", "unlink okta --all"] {
-            assert_fails(&fake, &format!("directory {verb}"), "requires cluster version 2");
-        }
-    }
 }

@@ -1,14 +1,12 @@
 //! The `follower` commands.
 
-use bailiwick_policy::version::ClusterVersion;
-
 use super::assert_has;
 use super::in_acme::{done, run};
 use crate::testing::Fake;
 
 #[test]
 fn an_edit_keeps_the_other_settings_and_announces_a_loss() {
-    let fake = Fake::acme_at(ClusterVersion::V3);
+    let fake = Fake::acme();
     done(&fake, "credential create enforcement-point portal");
     done(&fake, "follower create pc --place org --enforcement-point portal");
     done(&fake, "follower edit --all --offline-for 2d");
@@ -20,7 +18,7 @@ fn an_edit_keeps_the_other_settings_and_announces_a_loss() {
 
 #[test]
 fn a_new_follower_without_an_enforcement_point_gets_a_warning() {
-    let fake = Fake::acme_at(ClusterVersion::V3);
+    let fake = Fake::acme();
     let alone = done(&fake, "follower create alone --place org");
     assert_has(&alone.stderr, "without an enforcement point");
 
@@ -31,7 +29,7 @@ fn a_new_follower_without_an_enforcement_point_gets_a_warning() {
 
 #[test]
 fn a_key_that_may_be_in_use_is_retired_only_by_force() {
-    let fake = Fake::acme_at(ClusterVersion::V4);
+    let fake = Fake::acme();
     done(&fake, "follower create pc --place org");
     done(&fake, "follower rotate-key pc");
     assert_has(&done(&fake, "credential list").stdout, "follower key");
@@ -42,15 +40,8 @@ fn a_key_that_may_be_in_use_is_retired_only_by_force() {
 }
 
 #[test]
-fn a_second_key_needs_cluster_version_4() {
-    let fake = Fake::acme_at(ClusterVersion::V3);
-    done(&fake, "follower create pc --place org");
-    assert_has(&run(&fake, "follower rotate-key pc").stderr, "requires cluster version 4");
-}
-
-#[test]
 fn the_list_of_credentials_tells_a_follower_from_a_gateway() {
-    let fake = Fake::acme_at(ClusterVersion::V3);
+    let fake = Fake::acme();
     done(&fake, "follower create shop-pc --place org");
     let table = done(&fake, "credential list").stdout;
     let row = table.lines().find(|line| line.starts_with("shop-pc")).expect("a row");
@@ -61,10 +52,4 @@ fn the_list_of_credentials_tells_a_follower_from_a_gateway() {
     let item = items.iter().find(|item| item["id"] == "shop-pc").expect("an item");
     assert_eq!(item["kind"], "enforcement-point");
     assert_eq!(item["follower"]["place"], "org");
-}
-
-#[test]
-fn a_follower_needs_cluster_version_3() {
-    let refused = run(&Fake::acme_at(ClusterVersion::V2), "follower create pc --place org");
-    assert_has(&refused.stderr, "a follower requires cluster version 3");
 }

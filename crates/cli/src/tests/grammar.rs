@@ -76,7 +76,7 @@ fn a_file_may_have_the_name_of_a_subcommand() {
 
 #[test]
 fn a_flag_of_a_change_is_never_ignored() {
-    let fake = Fake::acme_at(bailiwick_policy::version::ClusterVersion::V4);
+    let fake = Fake::acme();
     done(&fake, "store suspend north-7 --when 2h");
     let scheduled = fake.revision();
 

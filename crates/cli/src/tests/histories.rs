@@ -30,7 +30,6 @@ fn history(fake: &Fake, object: &str) -> Vec<String> {
 #[test]
 fn imports_and_policy_files_show_who_joined_a_group() {
     let fake = after(&["user-group create Leads", "user-group create Pickers"]);
-    fake.state.borrow_mut().cluster_version = fake.cluster_version.get();
     let rows = "id,name,groupName\nbo,Bo,Pickers\ncy,Cy,Leads\n";
     imported(&fake, "users --default place=zone:north", rows);
     let file = fake.jobs.path().join("acme.yaml").display().to_string();
@@ -124,13 +123,4 @@ fn places_show_what_moved_in_and_out() {
         "till:north-7/t2 was removed",
     ];
     assert_eq!(history(&fake, "store:north-7"), expected);
-}
-
-#[test]
-fn older_nodes_list_the_objects_own_changes_with_a_note() {
-    let fake = Fake::acme();
-    fake.old_builds.set(vec![1, 2, 3]);
-    let seen = done(&fake, "audit list --object zone:north");
-    assert!(seen.stdout.contains("zone create") && !seen.stdout.contains("north-7"));
-    assert!(seen.stderr.contains("only changes to the object itself"), "{}", seen.stderr);
 }

@@ -1,11 +1,8 @@
 //! `who-can`, `--as-of`, and the explanation of past denials.
 
-use bailiwick_policy::version::ClusterVersion;
-use bailiwick_rpc::api::ApiError;
 use serde_json::json;
 
 use super::{bailiwick, done, shelled};
-use crate::api::CallError;
 use crate::exit::Exit;
 use crate::testing::Fake;
 
@@ -27,10 +24,6 @@ fn staffed() -> Fake {
         done(&fake, &format!("--org acme {line}"));
     }
     fake
-}
-
-fn unsupported() -> CallError {
-    CallError::new(ApiError::UNSUPPORTED, "upgrade the nodes")
 }
 
 fn subjects(fake: &Fake, flags: &str) -> Vec<String> {
@@ -104,24 +97,6 @@ fn the_list_is_written_as_csv_in_which_names_stay_text() {
     assert_eq!(std::fs::read_to_string(&file).expect("the file"), csv);
     assert!(saved.stdout.is_empty() && saved.stderr.starts_with("wrote 3 subjects"), "{saved:?}");
     assert_eq!(bailiwick(&fake, &format!("{WHO_CAN} --csv --json")).exit, Exit::Usage);
-}
-
-#[test]
-fn a_list_from_older_nodes_says_in_every_format_that_it_may_be_incomplete() {
-    let fake = staffed();
-    let ask = |flags: &str| {
-        fake.faults.borrow_mut().push_back(unsupported());
-        done(&fake, &format!("{WHO_CAN} {flags}"))
-    };
-    assert!(ask("").stdout.contains("incomplete: users who are permitted in only part of"));
-    assert!(ask("--csv").stdout.ends_with(",false\n"));
-    let report = ask("--json").json();
-    assert_eq!(
-        (&report["complete"], &report["rows"][0]["subject"]),
-        (&json!(false), &json!("user:ada"))
-    );
-    assert!(report["caveats"][0].as_str().expect("a caveat").contains("upgrade the nodes"));
-    assert_eq!(ask("--place store:north-7 --json").json()["complete"], json!(true));
 }
 
 #[test]
@@ -218,16 +193,6 @@ fn denials_name_their_revision_and_are_filtered_by_time() {
     };
     assert_eq!(rows("--since 1h")[0]["revision"], json!(fake.revision()));
     assert_eq!(rows("--since 2023-11-15"), json!([]));
-
-    // Older nodes neither record revisions nor filter by time.
-    for (flags, count) in [("--since 2023-11-14", 1), ("--since 2023-11-15", 0)] {
-        fake.faults.borrow_mut().push_back(unsupported());
-        let rows = rows(flags);
-        assert_eq!(
-            (rows.as_array().map(Vec::len), &rows[0]["revision"]),
-            (Some(count), &json!(null))
-        );
-    }
 }
 
 #[test]
@@ -248,7 +213,6 @@ fn a_period_lists_a_right_that_has_ended_and_the_audit_log_is_searched_by_it() {
 #[test]
 fn the_whole_retained_period_can_be_queried_although_its_oldest_entry_is_recent() {
     let fake = staffed();
-    fake.state.borrow_mut().cluster_version = ClusterVersion::V3;
     done(&fake, "audit retention 30d --yes");
     let fake = fake.later(100 * DAY_MS);
     fake.prune_audit_log();

@@ -1,6 +1,5 @@
 //! The options of issuers on the command line.
 
-use bailiwick_policy::version::ClusterVersion;
 use serde_json::{Value, json};
 
 use super::{Seen, shelled};
@@ -9,9 +8,8 @@ use crate::testing::Fake;
 
 const SET: &str = "org issuer set login --issuer https://login.example.com/ --user email";
 
-fn acme(version: ClusterVersion) -> Fake {
-    let fake = Fake::acme_at(version);
-    fake.cluster_version.set(version);
+fn acme() -> Fake {
+    let fake = Fake::acme();
     expect(&fake, Exit::Done, "cluster catalogue allow-host login.example.com");
     fake
 }
@@ -30,7 +28,7 @@ fn show_fields(fake: &Fake, names: &[&str]) -> Value {
 
 #[test]
 fn options_are_set_kept_and_cleared() {
-    let fake = acme(ClusterVersion::V3);
+    let fake = acme();
     let options = ["email_verification", "audience_claim", "sign_in_client", "sign_in_scopes"];
     expect(&fake, Exit::Done, &format!("{SET} --audience api"));
     assert_eq!(show_fields(&fake, &options), json!(["required", "aud", null, []]));
@@ -54,22 +52,10 @@ fn options_are_set_kept_and_cleared() {
 
 #[test]
 fn only_an_issuer_for_sign_in_needs_no_audience() {
-    let fake = acme(ClusterVersion::V3);
+    let fake = acme();
     for wrong in ["", "--sign-in-client ''", "--audience api --sign-in-scope email"] {
         expect(&fake, Exit::Usage, &format!("{SET} {wrong}"));
     }
     expect(&fake, Exit::Done, &format!("{SET} --sign-in-client cli"));
     assert_eq!(show_fields(&fake, &["audiences"]), json!([["urn:bailiwick:sign-in-only:login"]]));
-}
-
-#[test]
-fn version_1_keeps_the_released_flags_and_names_what_needs_version_2() {
-    let fake = acme(ClusterVersion::V1);
-    let released = format!("{SET} --audience api --keys https://login.example.com/keys");
-    for line in [format!("{SET} --audience api"), format!("{released} --audience-claim cid")] {
-        assert!(expect(&fake, Exit::Failed, &line).stderr.contains("requires cluster version 2"));
-    }
-    expect(&fake, Exit::Done, &released);
-    assert_eq!(show_fields(&fake, &["email_verification"]), json!(["assumed"]));
-    assert!(expect(&fake, Exit::Done, "org issuer list").stderr.contains("not marked as verified"));
 }

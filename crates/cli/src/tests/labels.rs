@@ -1,6 +1,5 @@
 //! Labels and selectors on the command line.
 
-use bailiwick_policy::version::ClusterVersion;
 use serde_json::json;
 
 use super::in_acme::{done, run};
@@ -8,13 +7,9 @@ use super::{assert_has, file};
 use crate::exit::Exit;
 use crate::testing::Fake;
 
-fn acme() -> Fake {
-    Fake::acme_at(ClusterVersion::V3)
-}
-
 #[test]
 fn labels_are_set_shown_and_removed() {
-    let fake = acme();
+    let fake = Fake::acme();
     done(&fake, "store create bos --name Boston --label zip=02134 --label 'owner=Ace, Inc.'");
     let preview = done(&fake, "--dry-run store edit bos --label zip=02135").stdout;
     assert_has(&preview, "label.zip: 02134 → 02135");
@@ -24,12 +19,11 @@ fn labels_are_set_shown_and_removed() {
     assert_has(&done(&fake, "store list --where state:ma").stdout, "state=MA, zip=02134");
     assert_has(&run(&fake, "store edit bos --label a=1 --label a=2").stderr, "given twice");
     assert_has(&done(&fake, "store list state:MA").stderr, "pass it to --where");
-    assert_has(&run(&Fake::acme(), "store edit north-7 --label a=1").stderr, "cluster version 2");
 }
 
 #[test]
 fn a_policy_file_keeps_values_that_look_like_numbers() {
-    let fake = acme();
+    let fake = Fake::acme();
     let text = "stores:\n  north-7:\n    labels: {zip: 02134, area: 1.50, open: no}\n";
     done(&fake, &format!("policy apply {} --yes", file(&fake, "part.yaml", text)));
     let labels = json!({"area": "1.50", "open": "no", "zip": "02134"});
@@ -42,7 +36,7 @@ fn a_policy_file_keeps_values_that_look_like_numbers() {
 
 #[test]
 fn a_change_with_a_mistaken_or_empty_selection_sends_nothing() {
-    let fake = acme();
+    let fake = Fake::acme();
     done(&fake, "store edit north-7 --label owner=ace");
     let before = fake.revision();
     for command in [
@@ -64,7 +58,7 @@ fn a_change_with_a_mistaken_or_empty_selection_sends_nothing() {
 
 #[test]
 fn a_large_selection_is_changed_in_batches() {
-    let fake = acme();
+    let fake = Fake::acme();
     let rows: String = (0..2_002).map(|n| format!("s{n},S,{n:05}\n")).collect();
     let stores = file(&fake, "stores.csv", &format!("code,name,ZIP\n{rows}"));
     done(&fake, &format!("import stores {stores} --label ZIP --yes"));
@@ -76,7 +70,7 @@ fn a_large_selection_is_changed_in_batches() {
 
 #[test]
 fn a_dry_run_shows_the_impact_before_the_changes() {
-    let fake = acme();
+    let fake = Fake::acme();
     let stores = file(&fake, "stores.csv", "code,name,State\naus,Austin,TX\n");
     let text = done(&fake, &format!("import stores {stores} --all-labels --dry-run")).stdout;
     let positions = ["impact:", "changes:", "+ store:aus"].map(|part| text.find(part).expect(part));
@@ -87,7 +81,7 @@ fn a_dry_run_shows_the_impact_before_the_changes() {
 
 #[test]
 fn jobs_can_be_limited_to_the_cluster() {
-    let fake = acme();
+    let fake = Fake::acme();
     let stores = file(&fake, "stores.csv", "code,name\naus,Austin\n");
     let id = done(&fake, &format!("--json import stores {stores} --yes")).field("job");
     let count = |line: &str| done(&fake, line).json()["jobs"].as_array().unwrap().len();

@@ -44,7 +44,6 @@ mod versions;
 mod words;
 
 use bailiwick_policy::ids::Revision;
-use bailiwick_policy::version::ClusterVersion;
 use serde_json::Value;
 
 use crate::args::{Cli, Verb};
@@ -111,13 +110,6 @@ impl Fake {
             assert_eq!(seen.exit, Exit::Done, "{line}: {}", seen.stderr);
         }
         fake.arrived.borrow_mut().clear();
-        fake
-    }
-
-    /// Like [`Fake::acme`], at a cluster version.
-    fn acme_at(version: ClusterVersion) -> Self {
-        let fake = Self::acme();
-        fake.set_version(version);
         fake
     }
 }

@@ -2,8 +2,6 @@
 
 use std::any::TypeId;
 
-use bailiwick_policy::version::ClusterVersion;
-
 use super::access_rules::rules::signed_in;
 use super::in_acme::{done, run};
 use super::{assert_has, file};
@@ -120,7 +118,7 @@ const CHANGES: &[&str] = &[
 const ALWAYS_REJECTED: &str = "user-group controls remove Leads Orders --place {store}";
 
 fn shop() -> Fake {
-    let fake = Fake::acme_at(ClusterVersion::V5);
+    let fake = Fake::acme();
     file(&fake, "ca.pem", "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n");
     for line in [
         "user-group create Cashiers",

@@ -1,7 +1,5 @@
 //! Policy tests that could pass by accident.
 
-use bailiwick_policy::version::ClusterVersion;
-
 use super::in_acme::{done, run};
 use super::{assert_has, file};
 use crate::exit::Exit;
@@ -36,7 +34,7 @@ users:
 const PAT: &str = "subject: user:pat, table: voucher, place: store:rye";
 
 fn shop() -> Fake {
-    let fake = Fake::acme_at(ClusterVersion::V3);
+    let fake = Fake::acme();
     done(&fake, &format!("policy apply {} --yes", file(&fake, "policy.yaml", POLICY)));
     fake
 }

@@ -1,8 +1,6 @@
 //! Proposals on the command line: one person proposes a change, another approves or declines it, or
 //! it is withdrawn.
 
-use bailiwick_policy::version::ClusterVersion;
-
 use super::in_acme::done;
 use super::{Exit, Seen, bailiwick, shelled};
 use crate::testing::Fake;
@@ -183,7 +181,7 @@ fn a_change_is_refused_with_its_remedy_proposed_shown_and_approved() {
 
 #[test]
 fn the_first_approver_of_a_request_sees_what_it_grants() {
-    let fake = Fake::acme_at(ClusterVersion::V3);
+    let fake = Fake::acme();
     for line in [
         "user create bob --type owner",
         "user create kim --name Kim --place store:north-7",
@@ -414,7 +412,6 @@ fn an_import_tells_the_impact_and_asks_for_a_large_loss() {
 #[test]
 fn a_suspension_that_voids_a_proposal_does_not_settle_it() {
     let fake = checked();
-    fake.state.borrow_mut().cluster_version = bailiwick_policy::version::ClusterVersion::V3;
     let done = |fake: &Fake, line: &str| super::done(fake, &format!("--org acme {line}"));
     done(&fake, "--propose access-group default set Admin");
     let fake = as_(fake, "bob-key");

@@ -2,7 +2,7 @@
 //! subtrees.
 
 use bailiwick_policy::ids::{Revision, Tick};
-use bailiwick_rpc::api::{DENIES_MAX, DeniesReply, DenyRow, Receipt, WatchReply};
+use bailiwick_rpc::api::{DENIES_MAX, Denial, DenialsReply};
 
 use super::{Exit, bailiwick, done, file};
 use crate::api::CallError;
@@ -59,31 +59,6 @@ fn a_text_is_looked_for_in_all_entries_and_all_that_they_changed() {
     fake.page.set(usize::MAX);
     let seen = done(&fake, "audit list --text create --limit 2");
     assert!(seen.stdout.lines().count() == 3 && seen.stderr.contains("older entries"), "{seen:?}");
-}
-
-#[test]
-fn following_the_audit_goes_on_after_a_restore() {
-    let fake = Fake::acme();
-    fake.old_builds.borrow_mut().extend([1, 2, 3]);
-    let restored = Revision(fake.revision().0 - 2);
-    let receipt = Some(Receipt::new("test", 1, fake.revision()));
-    let told = [
-        WatchReply { next: fake.revision(), receipt: receipt.clone(), ..WatchReply::default() },
-        WatchReply { next: restored, compacted: Some(restored), ..WatchReply::default() },
-    ];
-    fake.watch_replies.borrow_mut().extend(told);
-    let seen = done(&fake, "audit list --follow --limit 2");
-    assert!(
-        seen.stdout.lines().count() == 2 && seen.stderr.contains("continuing from that revision"),
-        "{seen:?}"
-    );
-    let sent: Vec<_> =
-        fake.watched.borrow().iter().map(|request| request.receipt.clone()).collect();
-    assert_eq!(
-        sent,
-        [None, receipt],
-        "only with it is a restore noticed once the cluster has as many entries again"
-    );
 }
 
 #[test]
@@ -148,27 +123,6 @@ fn the_audit_is_read_from_a_receipt_to_its_end() {
     assert_eq!(receipts("audit list --json --from test.1.3"), all[3..]);
     let gap = bailiwick(&fake, "audit list --json --follow --from test.1.2");
     assert_eq!((gap.exit, gap.field("code").as_str()), (Exit::Failed, "compacted"));
-}
-
-#[test]
-fn nodes_without_the_feed_export_complete_entries_but_cannot_resume() {
-    let fake = Fake::acme();
-    let without_identity = |seen: super::Seen| -> Vec<serde_json::Value> {
-        let parse = |line: &str| {
-            let mut line: serde_json::Value = serde_json::from_str(line).expect("JSON");
-            line["receipt"].take();
-            line["hash"].take();
-            line
-        };
-        seen.stdout.lines().map(parse).collect()
-    };
-    let expected = without_identity(done(&fake, "audit export -"));
-    fake.old_builds.borrow_mut().extend([1, 2, 3]);
-    assert_eq!(without_identity(done(&fake, "audit export -")), expected);
-    assert_eq!(bailiwick(&fake, "audit list --json --from test.1.2").field("code"), "unsupported");
-    fake.floors.borrow_mut().extend([Revision(1), Revision(9)]);
-    let gap = bailiwick(&fake, "audit export -");
-    assert!(gap.exit == Exit::Failed && gap.stderr.contains("are missing"), "{gap:?}");
 }
 
 #[test]
@@ -278,8 +232,8 @@ fn a_difference_has_its_changes_and_its_impact() {
     assert_eq!(json.pointer("/impact/tills"), Some(&1.into()));
 }
 
-fn denied(count: u64, observed: bool) -> DeniesReply {
-    let row = DenyRow {
+fn denied(count: u64, observed: bool) -> DenialsReply {
+    let row = Denial {
         subject: "till:north-7/t1".to_owned(),
         method: "DELETE".to_owned(),
         path: "/v2/x\u{1b}[2J".to_owned(),
@@ -288,13 +242,15 @@ fn denied(count: u64, observed: bool) -> DeniesReply {
         count,
         first: Tick(1_700_000_000_000),
         last: Tick(1_700_000_001_000 + count),
+        ..Denial::default()
     };
-    DeniesReply {
+    DenialsReply {
         rows: vec![row],
         answered_by: vec![1, 2],
         silent: vec![3],
         since: Tick(1_600_000_000_000),
         dropped: 4,
+        visible_only: false,
     }
 }
 
@@ -304,7 +260,7 @@ fn denials_name_who_was_silent_and_what_is_missing() {
     fake.denies.borrow_mut().extend([
         Ok(denied(3, true)),
         Ok(denied(3, false)),
-        Ok(DeniesReply::default()),
+        Ok(DenialsReply::default()),
     ]);
     let seen = done(&fake, "audit denies --text x");
     assert!(
@@ -349,8 +305,8 @@ fn following_denials_prints_a_row_again_only_when_it_has_grown() {
 #[test]
 fn following_denials_prints_nothing_again_when_a_silent_node_answers() {
     let fake = Fake::acme();
-    let whole = DeniesReply { answered_by: vec![1, 2, 3], silent: Vec::new(), ..denied(3, false) };
-    let without = DeniesReply { rows: Vec::new(), ..denied(3, false) };
+    let whole = DenialsReply { answered_by: vec![1, 2, 3], silent: Vec::new(), ..denied(3, false) };
+    let without = DenialsReply { rows: Vec::new(), ..denied(3, false) };
     fake.denies.borrow_mut().extend([
         Ok(whole.clone()),
         Ok(without),
@@ -373,8 +329,8 @@ fn following_denials_prints_no_row_again_that_had_no_room_for_a_while() {
     let full = |from: u64| {
         let one = denied(3, false);
         let row =
-            |at: u64| DenyRow { path: format!("/v2/{at}"), last: Tick(at), ..one.rows[0].clone() };
-        DeniesReply {
+            |at: u64| Denial { path: format!("/v2/{at}"), last: Tick(at), ..one.rows[0].clone() };
+        DenialsReply {
             rows: (from..from + DENIES_MAX as u64).rev().map(row).collect(),
             silent: Vec::new(),
             ..one.clone()
@@ -395,7 +351,7 @@ fn following_denials_begins_with_as_many_as_its_limit_says() {
     let fake = Fake::acme();
     let mut reply = denied(3, false);
     let older =
-        DenyRow { path: "/v2/older".to_owned(), ..reply.rows.first().expect("a row").clone() };
+        Denial { path: "/v2/older".to_owned(), ..reply.rows.first().expect("a row").clone() };
     reply.rows.push(older);
     fake.denies.borrow_mut().extend([
         Ok(reply.clone()),

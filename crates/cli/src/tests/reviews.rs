@@ -2,7 +2,6 @@
 
 use bailiwick_policy::command::Command;
 use bailiwick_policy::object::{CredentialKind, Secret};
-use bailiwick_policy::version::ClusterVersion;
 use serde_json::json;
 
 use super::in_acme::{done, run};
@@ -11,7 +10,7 @@ use crate::testing::Fake;
 
 /// The owner `eve` reviews `bob` and `cy`, who both have the set `Care`. Each page has two items.
 fn reviewing() -> Fake {
-    let fake = Fake::acme_at(ClusterVersion::V3);
+    let fake = Fake::acme();
     fake.is_usage_complete.set(true);
     done(&fake, "permission-set create Care --grant 'Member Care/Customer Profile=VE'");
     done(&fake, "user create eve --type owner --place org");

@@ -2,7 +2,6 @@
 
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::moment::moment;
-use bailiwick_policy::version::ClusterVersion;
 use serde_json::{Value, json};
 
 use super::in_acme::{done, run};
@@ -12,7 +11,7 @@ use crate::testing::{Fake, NOW};
 const DAY_MS: u64 = 86_400_000;
 
 fn acme() -> Fake {
-    Fake::acme_at(ClusterVersion::V3)
+    Fake::acme()
 }
 
 fn listed(fake: &Fake) -> Vec<Value> {
@@ -29,7 +28,7 @@ fn a_change_is_scheduled_shown_audited_and_cancelled() {
     assert!(preview.stderr.contains("-01-01T06:00:00Z, in "), "{preview:?}");
     assert!(listed(&fake).is_empty());
 
-    let made = done(&fake, &format!("--json {line} suspend store north-7 --reason ended")).json();
+    let made = done(&fake, &format!("--json {line} store suspend north-7 --reason ended")).json();
     let id = &made["revision"];
     assert_eq!(made["schedules"], json!([id]));
     assert!(fake.org("acme").stores["north-7"].active);

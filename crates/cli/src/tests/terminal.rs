@@ -3,7 +3,6 @@
 
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::ObjectId;
-use bailiwick_policy::version::ClusterVersion;
 use serde_json::Value;
 
 use super::{Exit, ReadLine, Seen, bailiwick_typing, shelled as bailiwick};
@@ -366,7 +365,7 @@ fn the_lint_gathers_findings_of_one_kind() {
 
 #[test]
 fn the_revocation_of_a_follower_warns_beforehand_without_a_prompt() {
-    let fake = Fake::acme_at(ClusterVersion::V4);
+    let fake = Fake::acme();
     done(&fake, "follower create pc --place org");
     let warning = "this revokes follower `pc`";
 
@@ -380,7 +379,7 @@ fn the_revocation_of_a_follower_warns_beforehand_without_a_prompt() {
 
 #[test]
 fn another_warning_does_not_stop_a_script_that_inherits_a_terminal() {
-    let fake = Fake::acme_at(ClusterVersion::V4);
+    let fake = Fake::acme();
     let line = "store hours set org --date 2001-12-24 --open 08:00-12:00";
 
     let seen = bailiwick_typing(&fake, line, || Ok("no\n".to_owned()));

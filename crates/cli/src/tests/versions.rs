@@ -7,11 +7,11 @@ use super::{Exit, bailiwick, bailiwick_typing, done};
 use crate::api::CallError;
 use crate::testing::Fake;
 
-/// A cluster at version 1 whose nodes are all reachable and support version 2.
+/// A cluster at version 4 whose nodes are all reachable and support version 5.
 fn upgradable() -> Fake {
     let fake = Fake::empty();
     fake.dead.set(Vec::new());
-    fake.cluster_version.set(ClusterVersion::V1);
+    fake.set_version(ClusterVersion::V4);
     fake
 }
 
@@ -27,20 +27,17 @@ fn the_status_follows_a_rolling_upgrade() {
         assert!(text.lines().all(|line| line.chars().count() <= 100), "{text}");
         text
     };
-    fake.old_builds.set(vec![1, 2, 3]);
-    assert!(status().contains("cluster version: 1 (the nodes that responded are too old"));
-
-    fake.old_builds.set(vec![3]);
-    let mixed = "cluster version: 1\n\
+    fake.other_builds.set(vec![3]);
+    let mixed = "cluster version: 4\n\
         build 0.1.4, commit 5e1f07c3, supports versions 1 to 5: nodes 1, 2\n\
-        older build, commit unknown, supports version 1: node 3\nmixed builds";
+        build 0.1.4, commit 5e1f07c3, supports versions 1 to 4: node 3\nmixed builds";
     assert!(status().contains(mixed), "{}", status());
 
     fake.dead.set(vec![3]);
     assert!(status().contains("upgrade pending") && !status().contains("upgrade due"));
 
     fake.dead.set(Vec::new());
-    fake.old_builds.set(Vec::new());
+    fake.other_builds.set(Vec::new());
     assert!(status().contains("upgrade due: run `bailiwick cluster upgrade`"));
 
     done(&fake, "cluster upgrade --yes");
@@ -50,20 +47,16 @@ fn the_status_follows_a_rolling_upgrade() {
 #[test]
 fn the_json_status_has_the_build_of_each_node() {
     let fake = upgradable();
-    fake.old_builds.set(vec![2]);
+    fake.other_builds.set(vec![2]);
     fake.dead.set(vec![3]);
     let status = done(&fake, "cluster status --json").json();
-    assert_eq!(field(&status, "/cluster_version"), 1);
+    assert_eq!(field(&status, "/cluster_version"), 4);
     let build = |at| {
         ["build", "commit", "versions"].map(|key| field(&status, &format!("/nodes/{at}/{key}")))
     };
     assert_eq!(build(0), [json!("0.1.4"), json!("5e1f07c3"), json!({"min": 1, "max": 5})]);
-    assert_eq!(build(1), [json!("0.1.4"), Value::Null, json!({"min": 1, "max": 1})]);
+    assert_eq!(build(1), [json!("0.1.4"), json!("5e1f07c3"), json!({"min": 1, "max": 4})]);
     assert_eq!(build(2), [Value::Null, Value::Null, Value::Null]);
-
-    fake.old_builds.set(vec![1, 2, 3]);
-    let status = done(&fake, "cluster status --json").json();
-    assert_eq!(field(&status, "/cluster_version"), 1);
     assert_eq!(field(&status, "/nodes/0/state"), "follower");
 }
 
@@ -77,7 +70,7 @@ fn a_dry_run_shows_the_builds_and_the_way_back() {
     ] {
         let text = done(&fake, line).stdout;
         for part in [
-            "1 → 5",
+            "4 → 5",
             "node 3: build 0.1.4, commit 5e1f07c3",
             "membership changes",
             "bailiwick cluster backup",
@@ -87,7 +80,7 @@ fn a_dry_run_shows_the_builds_and_the_way_back() {
         }
     }
     assert_eq!(done(&fake, "cluster upgrade --dry-run --json").field("outcome"), "dry_run");
-    assert_eq!(fake.cluster_version.get(), ClusterVersion::V1);
+    assert_eq!(fake.version(), ClusterVersion::V4);
 }
 
 #[test]
@@ -101,11 +94,11 @@ fn an_upgrade_needs_confirmation() {
     assert_eq!(bailiwick(&fake, "--read-only cluster upgrade --yes").exit, Exit::Failed);
     let cancelled = bailiwick_typing(&fake, "cluster upgrade", || Ok("yes\n".to_owned()));
     assert!(cancelled.exit == Exit::Failed && cancelled.stderr.contains("cluster backup"));
-    assert_eq!(fake.cluster_version.get(), ClusterVersion::V1);
+    assert_eq!(fake.version(), ClusterVersion::V4);
 
     let confirmed = bailiwick_typing(&fake, "cluster upgrade", || Ok("5\n".to_owned()));
     assert!(
-        confirmed.stdout.starts_with("raised the cluster version from 1 to 5"),
+        confirmed.stdout.starts_with("raised the cluster version from 4 to 5"),
         "{confirmed:?}"
     );
     let sent = fake.upgrades.borrow().last().cloned().expect("a request");
@@ -128,8 +121,6 @@ fn refusals_and_unknown_outcomes_have_their_own_exit_codes() {
     };
     fake.dead.set(vec![3]);
     assert_eq!(refusal(), "node_unreachable");
-    fake.old_builds.set(vec![1, 2, 3]);
-    assert_eq!(refusal(), "version_unsupported");
 }
 
 #[test]
@@ -141,4 +132,18 @@ fn an_entry_without_changes_reads_well() {
     assert!(done(&fake, "audit show 2").stdout.ends_with("changes   0\n"));
     let event = done(&fake, "audit watch --from 1 --count 1").stdout;
     assert_eq!(event, "2  operator  cluster upgrade to version 5  “rolled”\n");
+}
+
+#[test]
+fn a_certificate_name_is_not_sent_to_a_leader_that_would_store_it_without_effect() {
+    let fake = Fake::acme();
+    let line = "credential create enforcement-point gateway --with-name DNS:gateway.example";
+
+    fake.set_version(ClusterVersion::V1);
+    let refused = bailiwick(&fake, line);
+    assert!(refused.exit == Exit::Failed && refused.stderr.contains("upgrade"), "{refused:?}");
+    assert!(fake.arrived.borrow().is_empty());
+
+    fake.set_version(ClusterVersion::V5);
+    done(&fake, line);
 }

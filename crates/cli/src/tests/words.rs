@@ -1,16 +1,17 @@
 //! Questions in words: `VERB [WHO] WHAT [NAME=VALUE…]`.
 
-use bailiwick_policy::version::ClusterVersion;
-
 use super::in_acme::{done, run};
 use super::{assert_has, file};
 use crate::api::CallError;
+use crate::args::{Subcommand, Verb};
+use crate::context::Context;
 use crate::exit::Exit;
+use crate::questions::holders;
 use crate::testing::Fake;
 use crate::{access_words, quoted};
 
 pub(super) fn shop() -> Fake {
-    let fake = Fake::acme_at(ClusterVersion::V4);
+    let fake = Fake::acme();
     for line in [
         "user create kit --name 'Kit Arden' --email kit@acme.example --place store:north-7",
         "user-group create Cashiers",
@@ -83,13 +84,25 @@ fn the_words_of_a_request_ask_for_the_same_access() {
     for (action, resource) in [
         ("POST", "endpoint:/v2/customers"),
         ("view", "module:Member Care/Customer Profile"),
-        ("use", "scope:order.order_read"),
+        ("", "scope:order.order_read"),
         ("read", "entity:order"),
         ("apply", "action:discount/apply?resource.percent=5&time=2027-03-22T10:00:00Z"),
     ] {
         let words = quoted(access_words(action, resource));
-        let report = done(&fake, &format!("who-can {words} --json"));
-        assert_eq!(report.field("resource"), resource, "{words}");
+        let cli = super::help::parse(&format!("who-can {words}")).expect(&words);
+        let Some(Verb::Subcommand(Subcommand::WhoCan(args))) = &cli.verb else { panic!("{cli:?}") };
+        let context = Context {
+            api: &fake,
+            common: &cli.common,
+            org: "acme".parse().ok(),
+            read_only: true,
+            terminal: None,
+            proposing: None,
+            scheduling: None,
+        };
+
+        let request = futures::executor::block_on(holders::request(&context, args)).unwrap();
+        assert_eq!((&*request.action, &*request.resource), (action, resource), "{words}");
     }
 }
 

@@ -7,16 +7,13 @@ use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
 use bailiwick_policy::model::hours::Hours;
 use bailiwick_policy::report::list::{Item, List};
 use bailiwick_policy::stored::Attachment;
-use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::{
-    AssumedAnswer, AssumedChecksReply, AssumedChecksRequest, At, AttachmentsRequest, CheckRequest,
-    OutcomeReply, PreviewReply, PreviewRequest, RowFault, SubmitRequest, TestChecksReply,
-    TestChecksRequest, encode_command,
+    At, AttachmentsRequest, OutcomeReply, PreviewReply, PreviewRequest, RowFault, SubmitRequest,
+    TestChecksReply, TestChecksRequest, encode_command,
 };
-use bailiwick_rpc::call::{DiffRequest, ExplainRequest, FaultsRequest, OutcomeRequest};
+use bailiwick_rpc::call::{DiffRequest, FaultsRequest, OutcomeRequest};
 
-use crate::api::Api;
-use crate::context::{Context, attachments, no_older, versions};
+use crate::context::{Context, attachments, no_older};
 use crate::exit::CliError;
 
 impl Reader for Context<'_> {
@@ -42,10 +39,6 @@ impl Reader for Context<'_> {
 
     async fn time(&self) -> Result<Tick, CallError> {
         self.now().await.map_err(call_error)
-    }
-
-    async fn has_version(&self, version: ClusterVersion) -> Result<bool, CallError> {
-        versions::has_version(self, version).await.map_err(call_error)
     }
 
     async fn is_owner(&self) -> Result<bool, CallError> {
@@ -91,44 +84,8 @@ impl Writer for Context<'_> {
 
 impl Checker for Context<'_> {
     async fn check(&self, request: TestChecksRequest) -> Result<TestChecksReply, CallError> {
-        match self.api.call_if_supported(request.clone()).await? {
-            Some(reply) => Ok(reply),
-            None => Ok(check_on_older_node(self.api, request.assumed).await?.into()),
-        }
+        self.api.call(request).await
     }
-}
-
-/// Decides the checks of policy tests on a node that has no `test_checks`.
-async fn check_on_older_node(
-    api: &dyn Api,
-    request: AssumedChecksRequest,
-) -> Result<AssumedChecksReply, CallError> {
-    if let Some(reply) = api.call_if_supported(request.clone()).await? {
-        return Ok(reply);
-    }
-
-    // A still older node plans the change again for each check.
-    let AssumedChecksRequest { org, given, checks, at } = request;
-    let mut answers = Vec::new();
-    for check in checks {
-        let request = CheckRequest {
-            org: org.clone(),
-            subject: check.subject,
-            action: check.action,
-            resource: check.resource,
-            context: check.context,
-            at: at.clone(),
-            given: given.clone(),
-            is_test: true,
-        };
-        let reply = if given.is_empty() {
-            api.call(request).await?
-        } else {
-            api.call(ExplainRequest::new(request)).await?.reply
-        };
-        answers.push(AssumedAnswer { reply, is_resource_unknown: false });
-    }
-    Ok(AssumedChecksReply { rejected: None, answers })
 }
 
 /// Previews commands as they are given, waiting for the node to reach `revision`.

@@ -5,13 +5,12 @@ use bailiwick_policy::ids::UserId;
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_rpc::call::WhoAmIRequest;
 
-use crate::context::{Context, versions};
+use crate::context::Context;
 use crate::exit::CliError;
 use crate::output::out::Out;
 use crate::write::{self, confirm};
 
 pub(crate) async fn command(context: &Context<'_>, id: UserId) -> Result<Command, CliError> {
-    versions::require_version_2(context, "erasing a user").await?;
     Ok(Mutation::EraseUser { org: context.org().await?, id }.into_command())
 }
 

@@ -5,7 +5,7 @@ use bailiwick_policy::place::Place;
 use bailiwick_policy::temporary_places::{Widening, suggests_widening};
 
 use crate::args::WidenWhen;
-use crate::context::{Context, versions};
+use crate::context::Context;
 use crate::exit::CliError;
 use crate::output::render::Text;
 use crate::output::show::warnings::grouped;
@@ -22,16 +22,12 @@ pub(crate) async fn to_own_places(
         Some(WidenWhen::Always) => true,
         Some(WidenWhen::Auto) => lies_outside(context, &command).await?,
     };
-    if widens { widened(context, command, &[]).await } else { Ok(command) }
+    Ok(if widens { widened(command, &[]) } else { command })
 }
 
 /// Applies `--widen-to` to a command that adds roles or members.
-pub(crate) async fn to_places(
-    context: &Context<'_>,
-    command: Command,
-    places: &[Place],
-) -> Result<Command, CliError> {
-    if places.is_empty() { Ok(command) } else { widened(context, command, places).await }
+pub(crate) fn to_places(command: Command, places: &[Place]) -> Command {
+    if places.is_empty() { command } else { widened(command, places) }
 }
 
 /// Adds a change's warnings to its output, and the flag that remedies them if there is one.
@@ -51,18 +47,12 @@ pub(crate) fn note_warnings(text: &mut Text, warnings: &[String]) {
 async fn lies_outside(context: &Context<'_>, command: &Command) -> Result<bool, CliError> {
     let (commands, newest) = (std::slice::from_ref(command), context.newest().await);
     let preview = write::ask_preview(context, commands, true, newest).await?;
-    let is_outside = preview.warnings.iter().any(|warning| suggests_widening(warning));
-    Ok(is_outside && versions::has_version_2(context).await?)
+    Ok(preview.warnings.iter().any(|warning| suggests_widening(warning)))
 }
 
-async fn widened(
-    context: &Context<'_>,
-    command: Command,
-    places: &[Place],
-) -> Result<Command, CliError> {
-    versions::require_version_2(context, "widening a user's places").await?;
+fn widened(command: Command, places: &[Place]) -> Command {
     let places = places.to_vec();
-    Ok(match command {
+    match command {
         Command::AssignSets { org, user, sets, permissions, .. } if permissions.is_empty() => {
             Widening::Sets { user, sets }.into_command(&org)
         }
@@ -76,5 +66,5 @@ async fn widened(
         }
         // The cluster rejects these, and explains why.
         invalid => invalid,
-    })
+    }
 }

@@ -154,8 +154,7 @@ fn build_of<'a>(model: &'a Model, node: &NodeStatus) -> Option<&'a Build> {
 }
 
 fn cluster_version(model: &Model) -> Option<ClusterVersion> {
-    let result = version_report(model).map(Ok).or_else(|| model.requests.error(VERSIONS).map(Err));
-    versions::cluster_version(result?)
+    version_report(model)?.cluster_version()
 }
 
 /// Reads the cluster version again, without waiting for the next interval.

@@ -115,7 +115,6 @@ fn queries(model: &Model) -> Result<Vec<Query>, String> {
     let mut queries = vec![query(model, MATRIX)];
     queries.extend(places::queries(model));
 
-    // Released nodes have no rules, and do not know this read.
     if matrix(model, MATRIX).is_some_and(has_rules) {
         queries.push(rules::query(model));
     }

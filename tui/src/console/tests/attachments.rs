@@ -5,7 +5,6 @@ use bailiwick_policy::action_table::Table;
 use bailiwick_policy::codec::Compound;
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::stored::{AttachmentEdit, AttachmentValue};
-use bailiwick_policy::version::ClusterVersion;
 
 use super::changes::{assert_shows, title};
 use super::driver::Driver;
@@ -13,12 +12,6 @@ use super::records::{id, staffed};
 use super::world::ORG;
 use crate::console::screen::{View, open_tab};
 use crate::testing::Fake;
-
-fn world() -> Fake {
-    let world = staffed();
-    world.state.borrow_mut().cluster_version = ClusterVersion::V3;
-    world
-}
 
 fn attach(world: &Fake, target: ObjectId, value: AttachmentValue) {
     let attachments = vec![AttachmentEdit::Set { target, value }];
@@ -40,7 +33,7 @@ fn at(world: Fake, view: View, text: &str) -> Driver {
 
 #[test]
 fn an_open_user_shows_attachments_as_they_change_and_in_its_history() {
-    let mut driver = at(world(), View::Users, "mia");
+    let mut driver = at(staffed(), View::Users, "mia");
     driver.press("enter");
     assert!(!driver.screen().contains("External ID"), "{}", driver.screen());
     attach(&driver.world, mia(), AttachmentValue::ExternalId(id("00u4f2k9")));
@@ -56,7 +49,7 @@ fn an_open_user_shows_attachments_as_they_change_and_in_its_history() {
 
 #[test]
 fn an_entity_shows_its_action_table() {
-    let world = world();
+    let world = staffed();
     let rows = [
         "redeem[resource.locked=true]=loyalty.loyalty_manage",
         "redeem=loyalty.loyalty_manage,loyalty.loyalty_manageOwn",
@@ -72,7 +65,7 @@ fn an_entity_shows_its_action_table() {
 
 #[test]
 fn the_user_form_starts_with_the_attachments_and_sends_only_what_changed() {
-    let world = world();
+    let world = staffed();
     attach(&world, mia(), AttachmentValue::ExternalId(id("00u4f2k9")));
     let mut driver = at(world, View::Users, "mia");
     driver.press("e");
@@ -88,7 +81,7 @@ fn the_user_form_starts_with_the_attachments_and_sends_only_what_changed() {
 
 #[test]
 fn a_gateways_search_right_is_granted_at_creation_and_can_be_revoked() {
-    let mut driver = at(world(), View::Credentials, "portal");
+    let mut driver = at(staffed(), View::Credentials, "portal");
     driver.press("n").type_text("portal").press("tab tab tab").type_text("on").press("enter");
     driver.press("p enter y").seconds(1).press("y esc esc");
     let may_search = |driver: &Driver| driver.world.org(ORG).attachments.may_search(&id("portal"));

@@ -5,7 +5,6 @@ use bailiwick_policy::command::NewKey;
 use bailiwick_policy::directory::{DirectoryUser, Provision};
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::object::{Profile, Secret};
-use bailiwick_policy::version::ClusterVersion;
 
 use super::changes::{assert_shows, title};
 use super::driver::Driver;
@@ -18,15 +17,9 @@ fn mia() -> ObjectId {
     ObjectId::User(id(ORG), id("mia"))
 }
 
-fn at_version_2() -> Fake {
-    let world = staffed();
-    world.state.borrow_mut().cluster_version = ClusterVersion::V3;
-    world
-}
-
 /// The directory `okta`, which manages Mia, and has created and deactivated Noor.
 fn world() -> Fake {
-    let (world, okta) = (at_version_2(), DirectoryRef { org: id(ORG), id: id("okta") });
+    let (world, okta) = (staffed(), DirectoryRef { org: id(ORG), id: id("okta") });
     let key = NewKey { id: id("okta-1"), secret: Secret::TokenHash([77; 32]), lasts_ms: None };
     world.given(okta.create(id("Okta"), vec![id("zone:north")], key));
     world.given(okta.link(&[NewLink { user_name: Some("m.hart".into()), ..mia().into() }]));
@@ -64,7 +57,7 @@ fn a_directory_shows_its_links_its_fields_and_its_last_change() {
 
 #[test]
 fn a_directory_is_created_linked_and_removed_by_keys() {
-    let mut driver = at(at_version_2(), View::Directories);
+    let mut driver = at(staffed(), View::Directories);
     assert_shows(&driver, &["No directories"]);
     driver.press("n").type_text("okta").press("enter enter").type_text("org").press("enter enter");
     assert_eq!(title(&driver), "Create directory okta");

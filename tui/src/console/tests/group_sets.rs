@@ -1,7 +1,5 @@
 //! Permission sets of user groups in details and forms.
 
-use bailiwick_policy::version::ClusterVersion;
-
 use super::changes::assert_shows;
 use super::driver::Driver;
 use super::records::{id, staffed};
@@ -20,7 +18,6 @@ fn at(world: Fake, view: View, text: &str) -> Driver {
 #[test]
 fn a_set_is_assigned_to_a_group_shown_with_its_source_and_removed() {
     let world = staffed();
-    world.state.borrow_mut().cluster_version = ClusterVersion::V3;
     let count =
         |driver: &Driver| driver.world.org(ORG).attachments.group_sets(&id("pickers")).len();
 
@@ -46,7 +43,6 @@ fn a_set_is_assigned_to_a_group_shown_with_its_source_and_removed() {
 #[test]
 fn cards_show_rules_and_placed_memberships() {
     let world = staffed();
-    world.set_version(ClusterVersion::V5);
     let mut driver = Driver::over(world);
     for line in [
         "user-group create Cover",

@@ -2,8 +2,6 @@
 
 use std::path::PathBuf;
 
-use bailiwick_policy::version::ClusterVersion;
-
 use super::driver::Driver;
 use super::few_rights::admin_of;
 use super::who_can::assert_shows;
@@ -16,7 +14,6 @@ const ONE_STORE: &str = "code,name,zone\npier-1,Pier One,north\n";
 
 fn upgraded() -> Driver {
     let world = retailer();
-    world.state.borrow_mut().cluster_version = ClusterVersion::V3;
     Driver::over(world)
 }
 

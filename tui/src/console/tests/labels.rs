@@ -5,7 +5,6 @@ use bailiwick_policy::command::{Command, PutMode, StoreRow};
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::labels::parse_edit;
 use bailiwick_policy::stored::AttachmentEdit;
-use bailiwick_policy::version::ClusterVersion;
 
 use super::changes::{assert_shows, title};
 use super::driver::Driver;
@@ -18,7 +17,6 @@ use crate::console::screens::stores::marks_hidden;
 /// A console on the stores, with additional stores `x0`, `x1` … whose label `zip` is their number.
 fn with_stores(count: usize) -> Driver {
     let world = staffed();
-    world.state.borrow_mut().cluster_version = ClusterVersion::V3;
     let row = |n: usize| StoreRow {
         name: Some(id(&format!("Town {n}, TX"))),
         ..StoreRow::new(id(&format!("x{n}")))

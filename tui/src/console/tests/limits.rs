@@ -2,7 +2,6 @@
 
 use bailiwick_admin::policy_file::{ApplyOptions, load, plan};
 use bailiwick_admin::yaml::Budget;
-use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::Denial;
 
 use super::driver::Driver;
@@ -12,12 +11,11 @@ use super::who_can::assert_shows;
 use super::world::ORG;
 
 pub(super) fn shop() -> Driver {
-    with_policy(ClusterVersion::V3, include_bytes!("../../../../tests/data/refund-table.yaml"))
+    with_policy(include_bytes!("../../../../tests/data/refund-table.yaml"))
 }
 
-pub(super) fn with_policy(version: ClusterVersion, policy: &[u8]) -> Driver {
+pub(super) fn with_policy(policy: &[u8]) -> Driver {
     let world = Driver::settled().world.copy();
-    world.set_version(version);
     let file = load(policy, Budget::LOCAL).unwrap();
     let commands = plan(file, &world.state.borrow(), &id(ORG), ApplyOptions::default()).unwrap();
     commands.into_iter().for_each(|command| world.given(command));
@@ -51,7 +49,7 @@ fn a_limit_is_edited_in_its_cell() {
 #[test]
 fn an_action_table_limit_can_be_raised_for_a_zone_but_not_lowered() {
     let table = include_bytes!("../../../../tests/data/refund-table.yaml");
-    let mut driver = with_policy(ClusterVersion::V4, table);
+    let mut driver = with_policy(table);
     driver.press("5 tab f").type_text("coast").press("enter").type_text("40").press("enter");
     assert_shows(&driver, &["a row of an action table permits more"], &[]);
 
@@ -62,8 +60,7 @@ fn an_action_table_limit_can_be_raised_for_a_zone_but_not_lowered() {
 
 #[test]
 fn each_place_shows_the_limits_that_apply_there() {
-    let mut driver =
-        with_policy(ClusterVersion::V5, include_bytes!("../../../../examples/refunds.yaml"));
+    let mut driver = with_policy(include_bytes!("../../../../examples/refunds.yaml"));
     driver.press("5 tab");
     assert_shows(
         &driver,

@@ -1,7 +1,6 @@
 //! Joiners, movers and leavers. Each `job_` test is a job of the console guide.
 
 use bailiwick_policy::command::{Assign, Command, Verb};
-use bailiwick_policy::version::ClusterVersion;
 
 use super::driver::Driver;
 use super::records::{id, staffed};
@@ -15,7 +14,6 @@ use crate::testing::Fake;
 /// Tess has the set Store desk at `north-4`, and Mia in the north, which Nora administers.
 fn shop() -> Fake {
     let world = staffed();
-    world.state.borrow_mut().cluster_version = ClusterVersion::V3;
     hire(&world, "nora", "Nora Vale", id("admin"), "zone:north");
     for (user, place) in [("tess", "store:north-4"), ("nora", "zone:north")] {
         world.given(Command::AssignSets {

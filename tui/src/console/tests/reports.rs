@@ -273,7 +273,7 @@ fn the_selected_fix_scrolls_into_view_on_a_small_screen() {
     driver.size(60, 15);
     driver.press("6 x");
     assert!(driver.screen().contains("more lines (pgdn to scroll)"), "{}", driver.screen());
-    driver.press("j");
+    driver.press("j j");
     assert!(driver.screen().contains("▸ set Points Data"), "{}", driver.screen());
     driver.press("pgdn k");
     assert!(driver.screen().contains("▸ allocate group `POS`"), "{}", driver.screen());
@@ -287,7 +287,7 @@ fn an_off_screen_fix_is_scrolled_into_view_before_it_can_be_staged() {
     for key in ["a", "enter"] {
         driver.press("6 x pgdn pgdn").press(key);
         assert!(
-            driver.model.stage.edits.is_empty() && driver.screen().contains("▸ allocate group"),
+            driver.model.stage.edits.is_empty() && driver.screen().contains("▸ create group"),
             "{}",
             driver.screen()
         );

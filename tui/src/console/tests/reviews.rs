@@ -3,7 +3,6 @@
 use bailiwick_policy::command::{Assign, Command, Field, PutMode, UserRow, Verb};
 use bailiwick_policy::object::{CredentialKind, Secret, UserType};
 use bailiwick_policy::permission::ModuleGrant;
-use bailiwick_policy::version::ClusterVersion;
 
 use super::changes::assert_shows;
 use super::driver::Driver;
@@ -13,7 +12,6 @@ use super::world::{ORG, retailer};
 /// The console of the admin of zone `north`, where `kit` and `lee` have a permission set.
 fn zone_admin() -> Driver {
     let world = retailer();
-    world.state.borrow_mut().cluster_version = ClusterVersion::V3;
     world.is_usage_complete.set(true);
     let row = |user: &str, user_type| UserRow {
         name: Some(id(user)),

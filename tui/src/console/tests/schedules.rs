@@ -1,7 +1,6 @@
 //! Scheduling a staged change, and the Schedules screen.
 
 use bailiwick_policy::schedule::ScheduleStatus;
-use bailiwick_policy::version::ClusterVersion;
 
 use super::changes::assert_shows;
 use super::driver::Driver;
@@ -16,7 +15,6 @@ fn statuses(driver: &Driver) -> Vec<ScheduleStatus> {
 #[test]
 fn a_staged_change_is_scheduled_listed_and_cancelled() {
     let world = staffed();
-    world.state.borrow_mut().cluster_version = ClusterVersion::V3;
     let mut driver = Driver::over(world);
     driver.size(160, 40);
     let stores = driver.world.org(ORG).stores.clone();

@@ -1,7 +1,5 @@
 //! Temporary places in forms and details.
 
-use bailiwick_policy::version::ClusterVersion;
-
 use super::changes::assert_shows;
 use super::driver::Driver;
 use super::records::{id, staffed};
@@ -20,7 +18,6 @@ fn at_tess(world: Fake) -> Driver {
 #[test]
 fn assigning_a_set_elsewhere_adds_a_temporary_place_that_the_edit_form_omits() {
     let world = staffed();
-    world.state.borrow_mut().cluster_version = ClusterVersion::V3;
     let mut driver = at_tess(world);
     driver.press("a").type_text("store desk").seconds(1).press("enter");
     driver.type_text("store:north-8").press("enter").type_text("90d").press("enter").seconds(1);

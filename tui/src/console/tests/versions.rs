@@ -9,19 +9,18 @@ use super::world::retailer;
 fn the_cluster_screen_follows_a_rolling_upgrade() {
     for size in [(80, 24), (160, 45)] {
         let world = retailer();
-        world.cluster_version.set(ClusterVersion::V1);
-        world.old_builds.set(vec![1, 2, 3]);
+        world.set_version(ClusterVersion::V4);
         let mut driver = console(world, size);
-        assert_shows(driver.press("8"), &["cluster version 1", "✓ follower"]);
+        assert_shows(driver.press("8"), &["cluster version 4", "✓ follower"]);
 
-        driver.world.old_builds.set(vec![3]);
-        assert_shows(driver.seconds(6), &["mixed builds", "supports version 1: node 3"]);
+        driver.world.other_builds.set(vec![3]);
+        assert_shows(driver.seconds(6), &["mixed builds", "versions 1 to 4: node 3"]);
         assert_shows(driver.press("V"), &["install the new build on every node first"]);
 
-        driver.world.old_builds.set(Vec::new());
+        driver.world.other_builds.set(Vec::new());
         assert_shows(driver.seconds(6), &["upgrade due", "5e1f07c3", "versions 1 to 5"]);
-        assert_shows(driver.press("V"), &["cluster version: 1 → 5", "cluster backup"]);
-        assert_eq!(driver.world.cluster_version.get(), ClusterVersion::V1);
+        assert_shows(driver.press("V"), &["cluster version: 4 → 5", "cluster backup"]);
+        assert_eq!(driver.world.version(), ClusterVersion::V4);
 
         assert_shows(driver.type_text("5").press("enter"), &["the upgrade finished"]);
         assert_shows(driver.seconds(1), &["cluster version 5"]);

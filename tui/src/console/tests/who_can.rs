@@ -4,13 +4,10 @@ use bailiwick_policy::command::{Assign, Command, Field, PutMode, UserRow, Verb};
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::object::{CredentialKind, Secret, UserType};
 use bailiwick_policy::place::Bounds;
-use bailiwick_rpc::api::ApiError;
 
 use super::driver::Driver;
 use super::world::{ORG, WALL_MS, retailer};
-use crate::api::CallError;
-use crate::console::effect::{Effect, Msg};
-use crate::console::query::QueryKey;
+use crate::console::effect::Msg;
 use crate::console::screen::View;
 use crate::testing::Fake;
 
@@ -164,19 +161,6 @@ fn keys_typed_ahead_wait_for_the_lists() {
     }
     driver.settle();
     assert_shows(&driver, &["within zone North of England", "user:kit"], &["user:sid"]);
-}
-
-#[test]
-fn an_unsupported_request_reports_that_the_nodes_need_an_upgrade() {
-    let mut driver = Driver::over(approvers());
-    driver.press("W").type_text("approve goodwill points");
-    driver.send(Msg::Input(super::driver::event_of("enter")));
-    let Some(Effect::Read { ticket, .. }) = driver.hold(QueryKey::Data(View::WhoCan, 0)).pop_back()
-    else {
-        panic!("the list is requested")
-    };
-    driver.send(Msg::Reply { ticket, result: Err(CallError::new(ApiError::UNSUPPORTED, "old")) });
-    assert_shows(&driver, &["The nodes need an upgrade"], &["Nobody"]);
 }
 
 #[test]

@@ -40,7 +40,7 @@ const SEARCHED: [(View, &str); 15] = [
     (View::Entities, "entity"),
     (View::Scopes, "scope"),
 ];
-/// Other names by which screens are found, such as their titles in earlier releases.
+/// Other names by which screens are found.
 const SYNONYMS: [(&str, View); 4] = [
     ("Followers", View::Followers),
     ("Allocate", View::Allocate),

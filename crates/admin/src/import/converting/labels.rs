@@ -10,13 +10,11 @@ use std::collections::HashMap;
 use bailiwick_policy::labels::{LabelEdits, LabelValue, Labels, edited, size_in_bytes};
 use bailiwick_policy::limits::LABELS_BYTES_MAX;
 use bailiwick_policy::name::abbreviate;
-use bailiwick_policy::version::ClusterVersion;
 
 use self::columns::LabelColumn;
 use super::parsed::ParsedFile;
-use crate::backend::Reader;
 use crate::cell::{self, Damage};
-use crate::import::error::{ImportError, RowError, RowErrorCode};
+use crate::import::error::{RowError, RowErrorCode};
 use crate::import::reading::table::{Record, Table};
 use crate::import::recognising::kind::ImportKind;
 use crate::import::recognising::layout::Layout;
@@ -42,29 +40,6 @@ pub(super) fn read(table: &Table, layout: &Layout, file: &mut ParsedFile) {
 
     let mut by_line = read_rows(table, &columns, &mut file.errors);
     file.labels = file.lines.iter().map(|line| by_line.remove(line).unwrap_or_default()).collect();
-}
-
-/// Adapts a file to cluster version 1, which has no labels. A file that merely has columns
-/// `label.KEY` is imported without them.
-pub(super) async fn fall_back(
-    reader: &impl Reader,
-    file: &mut ParsedFile,
-    layout: &Layout,
-) -> Result<(), ImportError> {
-    if file.labels.is_empty() || reader.has_version(ClusterVersion::V2).await? {
-        return Ok(());
-    }
-    if !layout.labels.is_empty() {
-        let message = "requires cluster version 2: upgrade every node and raise the cluster \
-                       version, or import the stores without labels";
-        let option = layout.labels.flag();
-        return Err(ImportError::InvalidOption { option, message: message.to_owned() });
-    }
-
-    file.labels.clear();
-    file.notes.labels.clear();
-    file.notes.assumed.push("labels skipped, as they need cluster version 2".to_owned());
-    Ok(())
 }
 
 /// Returns the labels of each line, and reports repeated stores whose labels differ.

@@ -10,7 +10,6 @@ use bailiwick_policy::limits::IMPORT_ROWS_MAX;
 use bailiwick_policy::name::{abbreviate, fold};
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::report::list::{Item, List};
-use bailiwick_policy::version::ClusterVersion;
 
 use super::allocations::find_group;
 use crate::backend::Reader;
@@ -119,13 +118,6 @@ pub(super) async fn check_groups(
 ) -> Result<(), ImportError> {
     if openings.iter().all(|opening| opening.group.is_none()) {
         return Ok(());
-    }
-    if !reader.has_version(ClusterVersion::V2).await? {
-        let message = format!(
-            "{ACCESS_GROUP}: requires cluster version 2: import the stores first, and then their \
-             allocations"
-        );
-        return Err(ImportError::InvalidOption { option: "map", message });
     }
 
     let mut groups = Vec::new();

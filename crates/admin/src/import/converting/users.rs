@@ -18,7 +18,6 @@ mod stores;
 mod sync;
 
 use bailiwick_policy::ids::OrgCode;
-use bailiwick_policy::version::ClusterVersion;
 
 pub(super) use self::batching::{batches, put_command, sync_batches};
 use self::existing::Existing;
@@ -62,7 +61,7 @@ pub(super) async fn resolve(
     if layout.users.sync.is_some() {
         sync::skip_exempt_users(rows, &existing, &mut findings);
     }
-    compare_details(reader, rows, &existing, &mut findings).await?;
+    compare_details(rows, &existing, &mut findings);
 
     let mut jobs = JobReader::new(reader, org, rows, &existing, &mut findings).await?;
     match &layout.users.sync {
@@ -83,19 +82,11 @@ pub(super) async fn resolve(
     Ok(())
 }
 
-/// Drops the rows of a plain import that change nothing, and adapts the rest to the cluster
-/// version.
+/// Drops the rows of a plain import that change nothing.
 async fn select_rows_to_send(
     reader: &impl Reader,
     rows: &mut Vec<UserImport>,
 ) -> Result<(), CallError> {
-    if !reader.has_version(ClusterVersion::V2).await? {
-        for row in rows.iter_mut().filter(|row| changes_anything(row)) {
-            row.effect.puts_user = true;
-            row.effect.is_split = true;
-        }
-    }
-
     // An owner's plain import always has a batch, because programs read its receipt.
     if !rows.iter().any(changes_anything) && reader.is_owner().await? {
         rows.iter_mut().take(1).for_each(|row| row.effect.puts_user = true);
@@ -106,29 +97,14 @@ async fn select_rows_to_send(
 }
 
 /// Compares names, statuses and external IDs.
-async fn compare_details(
-    reader: &impl Reader,
-    rows: &mut [UserImport],
-    existing: &Existing,
-    findings: &mut Findings<'_>,
-) -> Result<(), CallError> {
+fn compare_details(rows: &mut [UserImport], existing: &Existing, findings: &mut Findings<'_>) {
     for row in rows.iter_mut() {
         identify::complete(row, existing.user(row));
         status::compare(row, existing, findings);
     }
     external_ids::compare(rows, existing, findings);
 
-    let needs_version_2 =
-        |row: &UserImport| row.status_change.is_some() || !row.external_id.is_keep();
-    if rows.iter().any(needs_version_2) && !reader.has_version(ClusterVersion::V2).await? {
-        for row in rows.iter_mut() {
-            status::fall_back(row, existing, findings);
-            external_ids::fall_back(row, findings);
-        }
-    }
-
     rows.iter().for_each(|row| linked::check(row, existing, findings));
-    Ok(())
 }
 
 fn changes_anything(row: &UserImport) -> bool {

@@ -30,8 +30,7 @@ pub struct Validation {
 
 impl Validation {
     /// Whether the file can be imported only as a staff list, because a new user has no other
-    /// place. Released versions refused such a file, so no script relies on its columns being
-    /// ignored.
+    /// place. Such a file is otherwise invalid, so nobody relies on its columns being ignored.
     pub(super) fn needs_staff_list(&self, file: &ParsedFile) -> bool {
         let no_place = RowErrorCode::Rejected(RejectionCode::PlaceRequired.as_str().to_owned());
         file.notes.has_unread_staff_columns && self.errors.iter().any(|it| it.code == no_place)

@@ -11,7 +11,7 @@ pub struct Column {
     pub alias: Option<&'static str>,
     /// Whether its cells are numbers or dates, which a spreadsheet may reformat without harm.
     pub numeric: bool,
-    /// Whether it is read only if it is mapped. Released versions ignore a header of this name.
+    /// Whether it is read only if it is mapped. Otherwise, a header of this name is ignored.
     pub needs_mapping: bool,
 }
 
@@ -42,7 +42,7 @@ impl Column {
 // Columns of stores that other modules refer to.
 pub const ACCESS_GROUP: &str = "access_group";
 pub const TILLS: &str = "tills";
-/// Many sheets have free text under a header such as `hours`, which released versions ignore.
+/// Many sheets have free text under a header such as `hours`, which must not be read.
 pub const WEEKLY_HOURS: &str = "hours.weekly";
 pub const DAILY_HOURS: [&str; 7] = [
     "hours.monday",

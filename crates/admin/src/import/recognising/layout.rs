@@ -65,7 +65,7 @@ pub struct UserOptions {
     /// Inferred from the dates if absent.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub date_order: Option<DateOrder>,
-    /// Whether to read headers such as `Store` and `Group`, which released versions ignore.
+    /// Whether to read headers such as `Store` and `Group`, which are otherwise ignored.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub staff_list: bool,
     /// The time zone of dates that name none. By default it is `local` for a sync, and else UTC.
@@ -124,7 +124,7 @@ impl LabelOptions {
     }
 
     /// The flag that an error about these options names.
-    pub(crate) fn flag(&self) -> &'static str {
+    fn flag(&self) -> &'static str {
         if self.named.is_empty() { "all-labels" } else { "label" }
     }
 

@@ -5,9 +5,8 @@ use bailiwick_rpc::api::DirectoriesRequest;
 use bailiwick_rpc::call::SkippedRequest;
 use serde::Serialize;
 
-use super::{FEATURE, not_found};
+use super::not_found;
 use crate::context::Context;
-use crate::context::versions::require_version_2;
 use crate::exit::CliError;
 use crate::output::render::{Render, Text};
 use crate::output::show;
@@ -25,19 +24,8 @@ pub(super) struct DirectoryView {
 pub(super) async fn list(context: &Context<'_>) -> Result<DirectoryReport, CliError> {
     let org = Some(context.org().await?);
     let request = DirectoriesRequest { org: org.clone(), at: context.at() };
-    let reply = context.api.call(request).await;
-    let may_be_too_old = match &reply {
-        Ok(reply) => reply.directories.is_empty(),
-        Err(error) => error.is_unsupported(),
-    };
-    if may_be_too_old {
-        require_version_2(context, FEATURE).await?;
-    }
-    let report = DirectoryReport::from(&reply?);
-    match context.api.call_if_supported(SkippedRequest::new(org)).await? {
-        Some(skipped) => Ok(report.with_skipped(skipped)),
-        None => Ok(report),
-    }
+    let report = DirectoryReport::from(&context.api.call(request).await?);
+    Ok(report.with_skipped(context.api.call(SkippedRequest::new(org)).await?))
 }
 
 pub(super) async fn show(context: &Context<'_>, id: &str) -> Result<DirectoryView, CliError> {

@@ -221,7 +221,6 @@ async fn start(
 
     // Rows that are valid one by one may still break a rule together, such as AG-26.
     let commands: Vec<Command> = batches.iter().map(|batch| batch.command.clone()).collect();
-    crate::files::require_support(context, &commands).await?;
     let previews = Previews::new(&file, &batches);
     let sent = send::as_sent(context, &commands, &previews)?;
     let preview = preview(context, &sent, &file.notes).await?;

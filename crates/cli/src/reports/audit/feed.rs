@@ -6,14 +6,13 @@ use bailiwick_rpc::api::{
     FeedStart, HistoryEvent, Receipt, WATCH_WAIT_MS_MAX, events_of,
 };
 
-use super::legacy_feed::LegacyFeed;
 use super::retention_note;
 use crate::api::{Api, CallError};
 
-/// An entry, with its receipt and hash if the nodes report them.
+/// An entry, with its receipt, and its hash if the caller may see it.
 pub(super) struct Line {
     pub entry: AuditEntry,
-    pub receipt: Option<Receipt>,
+    pub receipt: Receipt,
     pub hash: Option<String>,
     pub events: Vec<HistoryEvent>,
 }
@@ -32,15 +31,11 @@ pub(super) struct Page {
 pub(super) struct Feed {
     query: AuditQuery,
     start: FeedStart,
-    /// Whether the first page has been read.
-    has_started: bool,
-    /// Set if no node offers the feed.
-    legacy: Option<LegacyFeed>,
 }
 
 impl Feed {
     pub fn new(query: AuditQuery, start: FeedStart) -> Self {
-        Self { query, start, has_started: false, legacy: None }
+        Self { query, start }
     }
 
     /// Reads at most `max` entries. With `should_wait`, waits a while if there is none.
@@ -55,18 +50,12 @@ impl Feed {
             // The requested consistency level applies to the entries that existed at the start.
             self.query.at = At::Local;
         }
-        if let Some(legacy) = &mut self.legacy {
-            return legacy.next_page(api, &self.query, should_wait).await;
-        }
         let request = AuditFeedRequest {
             query: self.query.clone(),
             start: self.start.clone(),
             wait_ms: if should_wait { WATCH_WAIT_MS_MAX } else { 0 },
         };
-        match api.call_if_supported(request).await? {
-            Some(reply) => self.advance(reply),
-            None => self.fall_back(),
-        }
+        self.advance(api.call(request).await?)
     }
 
     fn advance(&mut self, reply: AuditFeedReply) -> Result<Page, CallError> {
@@ -89,11 +78,11 @@ impl Feed {
             // Later entries are wanted even if a wrong clock has stamped them.
             self.query.since = None;
         }
-        (self.start, self.has_started) = (FeedStart::After(next), true);
+        self.start = FeedStart::After(next);
         let lines = reply.entries.into_iter().map(|found| Line {
             events: events_of(&reply.events, found.entry.revision).to_vec(),
             entry: found.entry,
-            receipt: Some(found.receipt),
+            receipt: found.receipt,
             hash: found.hash,
         });
         Ok(Page { lines: lines.collect(), notes, has_more: reply.has_more })
@@ -114,20 +103,5 @@ impl Feed {
                 "the node installed a snapshot during the request: try again",
             ),
         }
-    }
-
-    /// Switches to the calls of release 4a0de200, unless that would lose a position.
-    fn fall_back(&mut self) -> Result<Page, CallError> {
-        if self.has_started {
-            let message = "only nodes of an older version are reachable";
-            return Err(CallError::new(ApiError::UNAVAILABLE, message));
-        }
-        if let FeedStart::After(_) = self.start {
-            let message = "the nodes' version cannot resume from a receipt: upgrade them";
-            return Err(CallError::new(ApiError::UNSUPPORTED, message));
-        }
-        self.legacy = Some(LegacyFeed::new(self.start == FeedStart::Now));
-        let note = "the nodes' version reports no receipts or hashes: upgrade them".to_owned();
-        Ok(Page { notes: vec![note], has_more: true, ..Page::default() })
     }
 }

@@ -1,17 +1,14 @@
-//! Reads the history of an object, also from nodes that do not report its relations.
+//! Reads a page of the audit log, or of the history of an object with its relations.
 
 use bailiwick_rpc::api::{AuditQuery, HistoryReply};
 use bailiwick_rpc::call::HistoryRequest;
 
 use crate::api::{Api, CallError};
 
-/// The message for a history that lacks the object's relations.
-pub const OWN_CHANGES_ONLY: &str = "the nodes' version lists only changes to the object \
-    itself, not who joined, got or lost it: upgrade them";
 /// The most requests for one page. A node ends a page early if it has read too many entries.
 const REQUESTS_MAX: usize = 8;
 
-/// Reads a page. The reply has no `object` if it lacks the relations.
+/// Reads a page.
 pub async fn read(api: &dyn Api, query: AuditQuery) -> Result<HistoryReply, CallError> {
     let mut reply = read_once(api, query.clone()).await?;
     for _ in 1..REQUESTS_MAX {
@@ -24,10 +21,8 @@ pub async fn read(api: &dyn Api, query: AuditQuery) -> Result<HistoryReply, Call
 }
 
 async fn read_once(api: &dyn Api, query: AuditQuery) -> Result<HistoryReply, CallError> {
-    if query.object.is_some()
-        && let Some(reply) = api.call_if_supported(HistoryRequest::new(query.clone())).await?
-    {
-        return Ok(reply);
+    if query.object.is_some() {
+        return api.call(HistoryRequest::new(query)).await;
     }
     Ok(HistoryReply { page: api.call(query).await?, ..HistoryReply::default() })
 }

@@ -82,8 +82,7 @@ async fn history_start(api: &dyn Api, oldest: &AuditReply) -> Result<Option<Tick
     if oldest.floor <= Revision(1) {
         return Ok(None);
     }
-    let start = api.call_if_supported(HistoryStartRequest::new()).await?;
-    Ok(start.unwrap_or_else(|| oldest.entries.first().map(|entry| entry.at)))
+    api.call(HistoryStartRequest::new()).await
 }
 
 /// The starts and ends of tenures after `since`, by entry.

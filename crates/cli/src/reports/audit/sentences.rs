@@ -24,8 +24,7 @@ pub(super) async fn rows(api: &dyn Api, entries: &[AuditRecord]) -> Vec<Vec<Stri
     rows
 }
 
-/// The sentences that the nodes have. Older nodes have none, and no node has one for an entry
-/// outside the organisations.
+/// The sentences that the nodes have. They have none for an entry outside the organisations.
 async fn read_summaries(api: &dyn Api, entries: &[AuditRecord]) -> BTreeMap<Revision, String> {
     let mut by_org: BTreeMap<&OrgCode, Vec<Revision>> = BTreeMap::new();
     for entry in entries {

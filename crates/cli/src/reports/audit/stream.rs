@@ -149,7 +149,11 @@ fn to_csv(rows: &[Vec<String>]) -> Result<Vec<u8>, CliError> {
 }
 
 fn to_json(Line { entry, receipt, hash, events }: Line) -> serde_json::Value {
-    show::fields(&AuditLine { record: AuditRecord::with_events(&entry, &events), receipt, hash })
+    show::fields(&AuditLine {
+        record: AuditRecord::with_events(&entry, &events),
+        receipt: Some(receipt),
+        hash,
+    })
 }
 
 /// Prints a note if an entry is incomplete, and returns whether it is.

@@ -1,7 +1,5 @@
 //! Conditions, exclusions and custom modules.
 
-use bailiwick_policy::version::ClusterVersion;
-
 use crate::exit::Exit;
 use crate::testing::Fake;
 use crate::tests::in_acme::{done, run};
@@ -14,7 +12,7 @@ const RAISE: &str =
     "access-control entity actions edit payback --row 1 --require 'resource.amount <= 80' --yes";
 
 fn shop() -> Fake {
-    let fake = Fake::acme_at(ClusterVersion::V3);
+    let fake = Fake::acme();
     done(&fake, &format!("policy apply {} --yes", file(&fake, "policy.yaml", POLICY)));
     fake
 }
@@ -62,16 +60,10 @@ fn a_faulty_condition_is_rejected_with_its_line() {
         ("resource.amount > 9, resource.amount < 9", "no request can meet"),
         ("time in Fri 22-06", "DAYS FROM-TO"),
     ] {
-        let fake = Fake::acme_at(ClusterVersion::V3);
+        let fake = Fake::acme();
         let faulty = file(&fake, "faulty.yaml", &POLICY.replace("resource.amount <= 20", test));
         assert_refused(&fake, &format!("policy apply {faulty} --yes"), &[problem, "line 22"]);
     }
-    let fake = Fake::acme_at(ClusterVersion::V2);
-    assert_refused(
-        &fake,
-        &format!("policy apply {} --yes", file(&fake, "new.yaml", POLICY)),
-        &["cluster version 3"],
-    );
 }
 
 #[test]
@@ -159,7 +151,7 @@ fn a_custom_module_works_like_the_platforms_and_survives_an_export() {
     done(&fake, "policy exclusion set cash --permission-set Drawer --user-group 'Dover managers'");
     let export = file(&fake, "export.yaml", &done(&fake, "export org").stdout);
     done(&fake, &format!("policy diff --file {export} --prune --exit-code"));
-    let copy = Fake::acme_at(ClusterVersion::V3);
+    let copy = Fake::acme();
     done(&copy, &format!("policy apply {export} --yes"));
     assert_has(
         &done(&copy, "policy exclusion list").stdout,

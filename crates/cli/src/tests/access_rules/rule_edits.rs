@@ -1,6 +1,4 @@
-//! Changes of one limit or one test of a rule at cluster version 4, where the client plans them.
-
-use bailiwick_policy::schedule::ScheduleId;
+//! Changes of one limit or one test of a rule.
 
 use crate::exit::Exit;
 use crate::testing::Fake;
@@ -53,7 +51,7 @@ fn an_edit_does_not_undo_one_that_it_has_not_seen() {
         done(&fake, "rule edit till-discount --add-if 'creator != subject'");
         fake.behind.set(Some(earlier));
 
-        assert_has(&run(&fake, &format!("rule {edit} --at local")).stderr, "conflict");
+        done(&fake, &format!("rule {edit} --at local"));
         assert_eq!(tests_of(&fake, "till-discount").len(), 2);
     }
 }
@@ -108,38 +106,17 @@ fn a_higher_limit_holds_only_during_its_period() {
 }
 
 #[test]
-fn a_lower_limit_lasts_until_its_schedule_restores_the_general_one() {
+fn a_lower_limit_previews_its_loss_and_ends_by_itself() {
     let fake = shop();
-    let limit = "rule limit till-discount --place store:north-7 --up-to 5";
-    assert_eq!(run(&fake, &format!("{limit} --from 1d --until 3d")).exit, Exit::Usage);
-    done(&fake, &format!("{limit} --until 3d"));
-    let id = ScheduleId(fake.revision().0);
+    let limit = "rule limit till-discount --place store:north-7 --up-to 5 --until 3d";
+    assert_has(&done(&fake, &format!("{limit} --dry-run")).stdout, "user:kit");
+
+    done(&fake, limit);
+    assert!(may_discount(&fake, 5) && !may_discount(&fake, 6));
 
     let later = fake.later(4 * DAY_MS);
     later.apply_time_limits();
-    assert!(may_discount(&later, 5) && !may_discount(&later, 6));
-
-    let org = later.org("acme");
-    let (_, schedule) = org.records.schedule(id).unwrap();
-    later.given((*schedule.command).clone());
     assert!(may_discount(&later, 10) && !may_discount(&later, 11));
-    assert_eq!(later.org("acme").rules.iter().count(), 2);
-}
-
-#[test]
-fn a_lower_limit_previews_its_loss_and_can_get_its_end_later() {
-    let fake = shop();
-    let limit = "rule limit till-discount --place store:north-7 --up-to 5";
-    assert_has(&done(&fake, &format!("{limit} --until 3d --dry-run")).stdout, "user:kit");
-    assert_has(&run(&fake, &format!("{limit} --until 3d --propose")).stderr, "without --until");
-
-    done(&fake, limit);
-    done(&fake, &format!("{limit} --until 3d"));
-
-    let org = fake.org("acme");
-    let (_, schedule) = org.records.schedule(ScheduleId(fake.revision().0)).unwrap();
-    fake.given((*schedule.command).clone());
-    assert!(may_discount(&fake, 10));
 }
 
 #[test]
@@ -147,9 +124,6 @@ fn a_lower_limit_holds_during_a_raise_that_starts_later() {
     let fake = shop();
     done(&fake, "rule limit till-discount --place zone:north --up-to 30 --from 1d --until 3d");
     done(&fake, "rule limit till-discount --place store:north-7 --up-to 5");
-
-    let in_between = "rule limit till-discount --place store:north-7 --up-to 8 --from 9d";
-    assert_eq!(run(&fake, in_between).exit, Exit::Usage);
 
     let during = fake.later(2 * DAY_MS);
     during.apply_time_limits();

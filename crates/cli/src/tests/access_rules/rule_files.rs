@@ -1,7 +1,5 @@
 //! Rules, hours and loans in policy files, policy tests and store sheets.
 
-use bailiwick_policy::version::ClusterVersion;
-
 use crate::testing::Fake;
 use crate::tests::in_acme::{done, run};
 use crate::tests::{assert_has, file};
@@ -10,7 +8,7 @@ const POLICY: &str = include_str!("../../../../../examples/refunds.yaml");
 const SHEET: &str = "code,name,hours.weekly\ndeal,Deal,Mon-Fri 09:00-17:00\n";
 
 fn shop() -> Fake {
-    let fake = Fake::acme_at(ClusterVersion::V5);
+    let fake = Fake::acme();
     done(&fake, &format!("policy apply {} --yes", file(&fake, "policy.yaml", POLICY)));
     fake
 }
@@ -81,17 +79,6 @@ fn an_export_of_users_reports_a_loan_without_making_it_an_ordinary_membership() 
     assert_has(&export.stdout, "through user-group:managers at store:deal");
     assert_has(&export.stdout, ",cashier,Cashier,,cashiers,");
     assert_has(&export.stderr, "omits memberships at places");
-}
-
-#[test]
-fn an_older_cluster_gets_no_part_of_such_a_file() {
-    let fake = Fake::acme_at(ClusterVersion::V3);
-    let revision = fake.revision();
-    for (command, content, version) in [("apply", POLICY, 5), ("import stores", SHEET, 4)] {
-        let seen = run(&fake, &format!("{command} {} --yes", file(&fake, "input", content)));
-        assert_has(&seen.stderr, &format!("requires cluster version {version}"));
-    }
-    assert_eq!(fake.revision(), revision);
 }
 
 #[test]

@@ -1,8 +1,5 @@
 //! Rules and loans in previews, `who-can`, `what-can`, `compare` and `policy matrix actions`.
 
-use bailiwick_rpc::api::{At, ClusterVersion};
-use bailiwick_rpc::call::{ActionMatrixRequest, ActionsRequest};
-use futures::executor::block_on;
 use serde_json::json;
 
 use super::rules::{field, shop};
@@ -52,20 +49,8 @@ fn a_rule_has_no_row_number_in_json() {
 }
 
 #[test]
-fn the_requests_of_a_released_client_yield_no_rule() {
-    let fake = shop();
-    let sent = json!({"org": "acme", "subject": "user:kim", "place": null, "at": At::Local});
-
-    let request: ActionsRequest = serde_json::from_value(sent.clone()).unwrap();
-    assert_eq!(block_on(fake.call(request)).unwrap(), []);
-
-    let request: ActionMatrixRequest = serde_json::from_value(sent).unwrap();
-    assert_eq!(block_on(fake.call(request)).unwrap().matrix.groups, []);
-}
-
-#[test]
 fn what_can_and_compare_show_the_groups_that_an_admin_may_assign() {
-    let fake = Fake::acme_at(ClusterVersion::V4);
+    let fake = Fake::acme();
     for line in [
         "user-group create Cashiers",
         "user-group create Hiring",

@@ -1,6 +1,5 @@
 //! The `rule` commands, and access queries about the actions of rules.
 
-use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::{ApiError, At, RowsRequest, RuleFilter};
 use futures::executor::block_on;
 use serde_json::{Value, json};
@@ -12,7 +11,7 @@ use crate::tests::{Exit, assert_has};
 const CREATE: &str = "rule create till-refund --group Cashiers --allow refund/issue";
 const REFUND: &str = "refund/issue";
 
-/// One change of each kind that needs cluster version 4.
+/// A change of a rule, of opening hours, of a placed membership and of assignable groups.
 const CHANGES: [&str; 4] = [
     "rule create void --group Cashiers --allow sale/void --until 7d",
     "store hours set org --open 'Mon-Sat 08:00-20:00'",
@@ -22,7 +21,7 @@ const CHANGES: [&str; 4] = [
 
 /// `kim` is a cashier at `north-7`, where `max` is an admin. Cashiers may refund up to 50.
 pub(crate) fn shop() -> Fake {
-    let fake = Fake::acme_at(ClusterVersion::V4);
+    let fake = Fake::acme();
     for line in [
         "user create kim --place store:north-7",
         "user create max --type admin --place store:north-7",
@@ -76,7 +75,6 @@ fn listed(fake: &Fake, flags: &str) -> Vec<Value> {
 #[test]
 fn three_commands_give_the_user_of_a_new_organisation_a_refund_limit() {
     let fake = Fake::empty();
-    fake.state.borrow_mut().cluster_version = ClusterVersion::V4;
     done(&fake, "org create acme --name Acme --owner ada");
     done(&fake, "store create deal --name Deal");
     done(&fake, "user create kim --place store:deal");
@@ -299,15 +297,6 @@ fn a_later_retry_is_recognised_and_a_different_change_is_not() {
 
         fake = fake.later(1_000);
         assert_eq!(field(&fake, &line, "revision"), next, "the retry of {change}");
-    }
-}
-
-#[test]
-fn version_3_refuses_every_change_with_advice() {
-    let fake = Fake::acme_at(ClusterVersion::V3);
-    fake.cluster_version.set(ClusterVersion::V3);
-    for line in CHANGES {
-        assert_fails(&fake, line, Exit::Failed, "requires cluster version 4: upgrade every node");
     }
 }
 

@@ -1,6 +1,5 @@
 //! Store files with an access group and tills, and `access-group zones`.
 
-use bailiwick_policy::version::ClusterVersion;
 use serde_json::json;
 
 use crate::exit::Exit;
@@ -13,7 +12,7 @@ const MAPS: &str = "--map access_group=Group --map tills=Tills";
 
 #[test]
 fn one_file_opens_stores_and_one_of_them_differs_from_its_zone() {
-    let fake = Fake::acme_at(ClusterVersion::V3);
+    let fake = Fake::acme();
     let rows = "pier-1,Pier One,north,Admin,2\npier-2,Pier Two,north,,\"front, back\"\n";
     let path = file(&fake, "stores.csv", &format!("{HEADER}{rows}"));
     done(&fake, &format!("import stores {path} {MAPS} --yes"));
@@ -31,7 +30,7 @@ fn one_file_opens_stores_and_one_of_them_differs_from_its_zone() {
 
 #[test]
 fn an_unknown_group_is_reported_by_line_and_no_store_opens() {
-    let fake = Fake::acme_at(ClusterVersion::V3);
+    let fake = Fake::acme();
     let path = file(&fake, "stores.csv", &format!("{HEADER}pier-1,Pier One,north,Amdin,2\n"));
     let seen = run(&fake, &format!("import stores {path} {MAPS} --yes"));
     assert_ne!(seen.exit, Exit::Done);
@@ -41,7 +40,7 @@ fn an_unknown_group_is_reported_by_line_and_no_store_opens() {
 
 #[test]
 fn columns_that_are_not_mapped_allocate_nothing() {
-    let fake = Fake::acme_at(ClusterVersion::V3);
+    let fake = Fake::acme();
     let path = file(&fake, "stores.csv", "code,name,access_group,tills\npier-1,Pier One,Admin,2\n");
     done(&fake, &format!("import stores {path} --yes"));
     let org = fake.org("acme");
@@ -50,7 +49,7 @@ fn columns_that_are_not_mapped_allocate_nothing() {
 
 #[test]
 fn ag_26_a_chain_without_access_groups_needs_no_default() {
-    let fake = Fake::acme_at(bailiwick_policy::version::ClusterVersion::V4);
+    let fake = Fake::acme();
     let run = |line: &str| crate::tests::shelled(&fake, &format!("--org bare {line}"));
     let import = |rows: &str| {
         let path = fake.jobs.path().join("stores.csv");

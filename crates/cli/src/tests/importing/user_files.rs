@@ -4,7 +4,6 @@ use bailiwick_policy::codec::Compound;
 use bailiwick_policy::directory::Link;
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::stored::{AttachmentEdit, AttachmentValue};
-use bailiwick_policy::version::ClusterVersion;
 use serde_json::json;
 
 use super::import_options::{fields, import, imported, refused};
@@ -13,18 +12,10 @@ use crate::tests::{Exit, shelled};
 
 const NORTH: &str = "users --default place=zone:north";
 
-/// An organisation at cluster version 1 with `ann`, who works in the east.
-fn acme_v1() -> Fake {
-    let fake = Fake::acme();
-    fake.cluster_version.set(ClusterVersion::V1);
-    run(&fake, "user create ann --name Ann --email ann@acme.example --place zone:east");
-    fake
-}
-
+/// An organisation with `ann`, who works in the east.
 fn acme() -> Fake {
-    let fake = acme_v1();
-    fake.cluster_version.set(ClusterVersion::V3);
-    fake.state.borrow_mut().cluster_version = ClusterVersion::V3;
+    let fake = Fake::acme();
+    run(&fake, "user create ann --name Ann --email ann@acme.example --place zone:east");
     fake
 }
 
@@ -179,7 +170,7 @@ fn um_18_passwords_are_never_read_or_quoted() {
 
 #[test]
 fn um_18_a_leaver_is_suspended_and_comes_back_only_on_request() {
-    for fake in [acme_v1(), acme()] {
+    for fake in [acme(), acme()] {
         let status = |text: &str| format!("email,active\nann@acme.example,{text}\n");
         let preview = imported(&fake, "users --dry-run", &status("No"));
         assert!(preview.stderr.contains("1 × suspended: ann"), "{}", preview.stderr);
@@ -209,7 +200,6 @@ fn um_18_a_new_suspended_user_is_created_and_suspended_in_one_revision() {
     imported(&fake, NORTH, text);
     assert_eq!(fake.revision().0, before + 1);
     assert_eq!(user(&fake, "bo-acme.example", &["active"]), "false");
-    refused(&acme_v1(), NORTH, text, &[":2: active: ", "requires cluster version 2"]);
 }
 
 #[test]
@@ -257,14 +247,6 @@ fn um_19_an_export_with_permission_sets_is_imported_without_changing_them() {
     assert_eq!(again.field("changed"), "false");
     assert!(again.stdout.contains("neither assigns nor removes"), "{}", again.stdout);
     assert_eq!(run(&fake, "export users --with-sets"), export);
-}
-
-#[test]
-fn um_18_cluster_version_1_has_no_external_ids() {
-    let (fake, text) = (acme_v1(), "email,external_id\nann@acme.example,7\n");
-    let seen = imported(&fake, "users --json", text);
-    assert_eq!(seen.json()["notes"]["users"], json!({ "external_id_skipped": ["ann"] }));
-    refused(&fake, "users --map externalId=external_id", text, &["requires cluster version 2"]);
 }
 
 #[test]

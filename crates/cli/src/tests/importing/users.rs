@@ -143,7 +143,7 @@ fn um_18_a_user_without_an_address_needs_an_id() {
 
 #[test]
 fn um_18_importing_adds_and_um_19_what_is_exported_can_be_imported() {
-    let fake = Fake::acme_at(bailiwick_policy::version::ClusterVersion::V4);
+    let fake = Fake::acme();
     assert_eq!(bailiwick(&fake, "--org acme user-group create Desk").exit, Exit::Done);
     assert_eq!(
         bailiwick(

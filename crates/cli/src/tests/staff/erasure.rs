@@ -1,7 +1,5 @@
 //! The confirmation of `user erase`.
 
-use bailiwick_policy::version::ClusterVersion;
-
 use crate::testing::Fake;
 use crate::tests::{Exit, bailiwick, bailiwick_typing, done};
 
@@ -9,7 +7,7 @@ const ERASE: &str = "--org acme user erase bob";
 
 #[test]
 fn an_erasure_runs_only_after_the_id_is_typed() {
-    let fake = Fake::acme_at(ClusterVersion::V3);
+    let fake = Fake::acme();
     done(&fake, "--org acme user create bob --place org");
     let active = bailiwick_typing(&fake, ERASE, || panic!("nothing is asked"));
     assert!(active.stderr.contains("suspend or remove the user first"), "{}", active.stderr);
@@ -27,7 +25,7 @@ fn an_erasure_runs_only_after_the_id_is_typed() {
 
 #[test]
 fn the_preview_lists_what_else_an_erasure_would_blank() {
-    let fake = Fake::acme_at(ClusterVersion::V3);
+    let fake = Fake::acme();
     let run = |line: &str| done(&fake, &format!("--org acme {line}"));
     let entry = run("zone create far --name Far --reason Auditor --json").field("revision");
     run("user create bob --name Auditor --place org");

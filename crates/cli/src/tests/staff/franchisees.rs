@@ -1,6 +1,5 @@
 //! An admin sees what belongs to their own places, and nothing of a rival's (UM-3).
 
-use bailiwick_policy::version::ClusterVersion;
 use proptest::prelude::*;
 use proptest::sample::subsequence;
 use serde_json::Value;
@@ -12,7 +11,7 @@ use crate::tests::in_acme::{done, run};
 
 /// The franchisees `ash` and `birch` are concepts, each with a store and an admin of its name.
 fn chain() -> Fake {
-    let fake = Fake::acme_at(ClusterVersion::V5);
+    let fake = Fake::acme();
     done(&fake, "user-group create Cashiers");
     for name in ["ash", "birch"] {
         for line in [

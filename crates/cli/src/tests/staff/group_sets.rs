@@ -1,9 +1,7 @@
 //! Permission sets of user groups on the command line.
 
-use bailiwick_policy::version::ClusterVersion;
 use serde_json::json;
 
-use crate::exit::Exit;
 use crate::testing::Fake;
 use crate::tests::in_acme::{done, run};
 
@@ -11,8 +9,8 @@ const ASSIGN: &str = "user-group sets add Managers Care --place org";
 const REQUEST: &str = "'Member Care/Customer Profile=edit' --place store:north-7";
 
 /// `bob`, who acts in the zone `north`, is a member of `Managers`, which has no sets yet.
-fn acme(version: ClusterVersion) -> Fake {
-    let fake = Fake::acme_at(version);
+fn acme() -> Fake {
+    let fake = Fake::acme();
     for line in [
         "permission-set create Care --grant 'Member Care/Customer Profile=VE'",
         "user-group create Managers",
@@ -26,7 +24,7 @@ fn acme(version: ClusterVersion) -> Fake {
 
 #[test]
 fn reports_name_the_group_that_a_set_comes_from() {
-    let fake = acme(ClusterVersion::V3);
+    let fake = acme();
     done(&fake, ASSIGN);
     let field = |line: &str, name: &str| done(&fake, &format!("--json {line}")).json()[name].take();
     let inherited = json!([{"set": "care", "through": "managers", "places": ["zone:north"]}]);
@@ -52,7 +50,7 @@ fn reports_name_the_group_that_a_set_comes_from() {
 
 #[test]
 fn a_preview_shows_the_change_and_what_the_members_gain() {
-    let fake = acme(ClusterVersion::V3);
+    let fake = acme();
     let preview = done(&fake, &format!("--dry-run {ASSIGN}")).stdout;
     for expected in ["~ user-group:managers", "care at org", "user:bob: 2 gained"] {
         assert!(preview.contains(expected), "no `{expected}` in:\n{preview}");
@@ -61,7 +59,7 @@ fn a_preview_shows_the_change_and_what_the_members_gain() {
 
 #[test]
 fn an_export_restores_the_sets() {
-    let fake = acme(ClusterVersion::V3);
+    let fake = acme();
     done(&fake, ASSIGN);
     let sets = || done(&fake, "--json user-group show Managers").field("sets");
     let (before, exported) = (sets(), done(&fake, "export org").stdout);
@@ -79,19 +77,8 @@ fn an_export_restores_the_sets() {
 }
 
 #[test]
-fn nodes_that_predate_the_feature_have_no_sets_and_are_sent_none() {
-    let fake = acme(ClusterVersion::V1);
-    fake.old_builds.set(vec![1, 2, 3]);
-    assert_eq!(done(&fake, "--json user show bob").field("inherited_sets"), "[]");
-    assert_eq!(done(&fake, "--json permission-set show Care").field("user_groups"), "[]");
-    let seen = run(&fake, ASSIGN);
-    assert_eq!(seen.exit, Exit::Failed);
-    assert!(seen.stderr.contains("bailiwick cluster upgrade"), "{}", seen.stderr);
-}
-
-#[test]
 fn whoami_lists_a_loan_with_its_sets_and_rules() {
-    let fake = acme(ClusterVersion::V4);
+    let fake = acme();
     for line in [
         ASSIGN,
         "rule create till --group Managers --allow refund/issue",

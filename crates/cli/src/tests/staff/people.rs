@@ -216,7 +216,7 @@ fn um_8_a_set_holds_where_it_is_assigned_and_um_22_goes_once_nobody_has_it() {
         ("Robert".to_owned(), "Dale".to_owned())
     );
     assert_eq!(bailiwick(&fake, "--org acme user edit bob").exit, Exit::Usage);
-    all(&fake, &["user suspend bob", "resume user bob", "user remove bob"]);
+    all(&fake, &["user suspend bob", "user resume bob", "user remove bob"]);
     assert_eq!(bailiwick(&fake, "--org acme user show bob").exit, Exit::Failed);
 }
 
@@ -360,7 +360,14 @@ fn whoami_names_every_credential_that_signs_in_as_the_caller() {
 #[test]
 fn who_can_and_what_can_are_complete_over_pages() {
     let fake = Fake::acme();
-    all(&fake, &["till create north-8/t1", "till create east-1/t1", "entity create warranty"]);
+    all(
+        &fake,
+        &[
+            "till create north-8/t1",
+            "till create east-1/t1",
+            "access-control entity create warranty",
+        ],
+    );
     let who = bailiwick(&fake, "--org acme who-can post /v2/customers --json");
     let rows = who.json().get("rows").and_then(Value::as_array).cloned().expect("rows");
     let subjects: Vec<&str> = rows.iter().filter_map(|row| row.get("subject")?.as_str()).collect();

@@ -1,14 +1,12 @@
 //! `user move`, `user create --like`, `transfer` and `user list --where`.
 
-use bailiwick_policy::version::ClusterVersion;
-
 use crate::exit::Exit;
 use crate::testing::Fake;
 use crate::tests::assert_has;
 use crate::tests::in_acme::{done, run};
 
-fn staffed(version: ClusterVersion) -> Fake {
-    let fake = Fake::acme_at(version);
+fn staffed() -> Fake {
+    let fake = Fake::acme();
     for line in [
         "permission-set create Care --grant 'Member Care/Customer Profile=VE'",
         "permission-set create Desk --grant 'Member Care/Customer Profile=V'",
@@ -37,7 +35,7 @@ fn listed(fake: &Fake, selector: &str) -> Vec<String> {
 
 #[test]
 fn a_move_takes_the_rights_along_and_can_be_undone() {
-    let fake = staffed(ClusterVersion::V3);
+    let fake = staffed();
     done(&fake, "user move kit --from-place store:north-7 --to-place store:east-1 --yes");
     assert!(may_edit(&fake, "kit", "east-1") && !may_edit(&fake, "kit", "north-7"));
     assert_eq!(listed(&fake, "zone:east"), ["kit"]);
@@ -47,23 +45,15 @@ fn a_move_takes_the_rights_along_and_can_be_undone() {
 
 #[test]
 fn a_move_from_another_place_is_rejected() {
-    let fake = staffed(ClusterVersion::V3);
+    let fake = staffed();
     let seen = run(&fake, "user move kit --from-place store:north-8 --to-place store:east-1 --yes");
     assert_eq!(seen.exit, Exit::Failed, "{seen:?}");
     assert_has(&(seen.stdout + &seen.stderr), "north-8");
 }
 
 #[test]
-fn a_move_needs_cluster_version_3() {
-    let fake = staffed(ClusterVersion::V2);
-    let seen = run(&fake, "user move kit --from-place store:north-7 --to-place store:east-1 --yes");
-    assert_has(&(seen.stdout + &seen.stderr), "cluster version 3");
-    assert!(may_edit(&fake, "kit", "north-7"));
-}
-
-#[test]
 fn a_copy_gets_the_rights_at_its_own_place() {
-    let fake = staffed(ClusterVersion::V3);
+    let fake = staffed();
     done(&fake, "user create cleo --like kit");
     done(&fake, "user create dev --like kit --place store:east-1");
     assert!(may_edit(&fake, "cleo", "north-7"));
@@ -72,7 +62,7 @@ fn a_copy_gets_the_rights_at_its_own_place() {
 
 #[test]
 fn some_or_all_holders_are_transferred() {
-    let fake = staffed(ClusterVersion::V3);
+    let fake = staffed();
     done(&fake, "permission-set transfer Care Desk --user lee --yes");
     assert_eq!(listed(&fake, "set:Desk"), ["lee"]);
     done(&fake, "permission-set transfer Care Desk --yes");
@@ -81,7 +71,7 @@ fn some_or_all_holders_are_transferred() {
 
 #[test]
 fn a_faulty_selector_names_the_valid_keys() {
-    let seen = run(&staffed(ClusterVersion::V3), "user list --where sett:Care");
+    let seen = run(&staffed(), "user list --where sett:Care");
     assert_ne!(seen.exit, Exit::Done);
     assert_has(&seen.stderr, "unknown key `sett`");
     assert_has(&seen.stderr, "concept, set, group");

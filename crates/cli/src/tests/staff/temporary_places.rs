@@ -1,17 +1,15 @@
 //! `--widen-places` and `--widen-to`.
 
-use bailiwick_policy::version::ClusterVersion;
 use serde_json::{Value, json};
 
 use crate::testing::Fake;
-use crate::tests::in_acme::{done, run};
+use crate::tests::in_acme::done;
 
 const ASSIGN: &str = "user sets add bob Care --place zone:north --until 2099-01-01T00:00:00Z";
 
 /// `bob` acts in the zone `away`, and has no assignments.
-fn acme(version: ClusterVersion) -> Fake {
-    let fake = Fake::acme_at(version);
-    fake.cluster_version.set(version);
+fn acme() -> Fake {
+    let fake = Fake::acme();
     for line in [
         "zone create away --name Away",
         "permission-set create Care --grant 'Member Care/Customer Profile=VE'",
@@ -29,7 +27,7 @@ fn temporary_places(fake: &Fake) -> Value {
 
 #[test]
 fn the_warning_offers_the_flag_and_the_place_is_shown_but_not_exported() {
-    let fake = acme(ClusterVersion::V3);
+    let fake = acme();
     for line in [format!("--dry-run {ASSIGN}"), ASSIGN.to_owned()] {
         assert!(done(&fake, &line).stderr.contains("--widen-places"), "{line}");
     }
@@ -49,7 +47,7 @@ fn the_warning_offers_the_flag_and_the_place_is_shown_but_not_exported() {
 
 #[test]
 fn auto_widens_only_if_the_set_would_have_no_effect_somewhere() {
-    let fake = acme(ClusterVersion::V3);
+    let fake = acme();
     done(&fake, "user sets add bob Care --place org --widen-places=auto");
     done(&fake, &format!("{ASSIGN} --widen-places=never"));
     assert_eq!(temporary_places(&fake), json!([]));
@@ -59,7 +57,7 @@ fn auto_widens_only_if_the_set_would_have_no_effect_somewhere() {
 
 #[test]
 fn memberships_and_roles_name_their_places() {
-    let fake = acme(ClusterVersion::V3);
+    let fake = acme();
     done(&fake, "user-group members add Managers bob --widen-to zone:north");
     done(&fake, "user roles add bob csAgent --widen-to org");
     let expected = json!([
@@ -67,12 +65,4 @@ fn memberships_and_roles_name_their_places() {
         {"place": "zone:north", "through": "user-group:managers"},
     ]);
     assert_eq!(temporary_places(&fake), expected);
-}
-
-#[test]
-fn version_1_refuses_to_widen_unless_that_is_optional() {
-    let fake = acme(ClusterVersion::V1);
-    let refused = run(&fake, &format!("{ASSIGN} --widen-places"));
-    assert!(refused.stderr.contains("requires cluster version 2"), "{}", refused.stderr);
-    done(&fake, &format!("{ASSIGN} --widen-places=auto"));
 }

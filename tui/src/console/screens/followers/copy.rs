@@ -27,7 +27,7 @@ pub fn user_warnings(model: &Model, user: &User) -> Vec<String> {
         }
     }
 
-    // Nodes of earlier releases cannot answer, which matters only if there are stores.
+    // A refusal matters only if there are stores.
     let error = model.requests.error(OF_USER);
     if error.is_some_and(|error| error.is_temporary() || !all(model).is_empty()) {
         warnings.push("▲ The offline stores cannot be checked now".to_owned());

@@ -7,7 +7,6 @@ use bailiwick_rpc::api::{
     UsageRequest, UsageRow, WhoCanRequest,
 };
 
-use crate::cli::audit::history::OWN_CHANGES_ONLY;
 use crate::console::reasons;
 use crate::console::screens::prelude::*;
 use crate::show;
@@ -120,10 +119,6 @@ fn history_notes(model: &Model, reply: &HistoryReply, at: usize) -> Vec<TextLine
         let object = record(model).and_then(id).map(|id| id.to_string()).unwrap_or_default();
         let note = format!("For older changes, filter the audit log (7) by object:{object}");
         notes.push((note, theme.dim));
-    }
-
-    if reply.object.is_none() {
-        notes.push((format!("▲ {OWN_CHANGES_ONLY}"), theme.warn));
     }
     notes
 }

@@ -180,7 +180,6 @@ fn response_or_warn<'a>(
     key: QueryKey,
 ) -> Option<&'a Response> {
     if let Some(error) = model.requests.error(key)
-        && !error.is_unsupported()
         && error.code() != ApiError::FORBIDDEN
     {
         card.styled("", format!("▲ cannot be read: {error}"), model.theme.warn);

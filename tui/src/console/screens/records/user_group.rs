@@ -67,10 +67,9 @@ fn response(model: &Model, key: QueryKey) -> Option<&Response> {
     queries(model).iter().any(|query| query.read == *read).then_some(response)
 }
 
-/// Adds a query's error to the card. A node that does not support the query has no such rows, so
-/// that error is not shown.
+/// Adds a query's error to the card.
 fn add_failure(card: &mut Card<'_>, model: &Model, key: QueryKey) {
-    if let Some(error) = model.requests.error(key).filter(|it| !it.is_unsupported()) {
+    if let Some(error) = model.requests.error(key) {
         card.styled("", format!("▲ cannot be read: {error}"), model.theme.warn);
     }
 }

@@ -60,14 +60,13 @@ async fn read_placements(
     Ok(placements)
 }
 
-/// Reads a subject's actions. A node that predates limits does not support the request, which
-/// counts as an empty list.
+/// Reads a subject's actions.
 async fn read_actions(
     api: &dyn Api,
     request: RightsRequest,
 ) -> Result<Vec<ActionRight>, CallError> {
     let request = ActionsRequest::new(request.org, request.subject, None, request.at).with_rules();
-    Ok(api.call_if_supported(request).await?.unwrap_or_default())
+    api.call(request).await
 }
 
 /// Removes the rules from the scopes, and returns them with their conditions described as limits.

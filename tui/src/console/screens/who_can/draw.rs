@@ -134,12 +134,6 @@ fn draw_placeholder(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
 
     match model.requests.error(query) {
         None => canvas.centered(inner, "Loading…", theme.dim, ""),
-        Some(error) if error.is_unsupported() => canvas.centered(
-            inner,
-            "▲ The nodes need an upgrade for this screen",
-            theme.warn,
-            "Press ! and run `who-can` for a list that may be incomplete.",
-        ),
         Some(error) => absent(canvas, inner, &Load::Failed(error.clone()), false, ("", "")),
     }
 }

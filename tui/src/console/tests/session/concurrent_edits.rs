@@ -4,7 +4,6 @@
 use bailiwick_policy::access::{Class, Grant, Levels};
 use bailiwick_policy::command::*;
 use bailiwick_policy::ids::ObjectId;
-use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::{SubmitRequest, decode_command};
 
 use crate::api::{Api, SubmitOutcome};
@@ -264,15 +263,12 @@ fn a_refresh_stops_proposing_a_change_that_needs_no_approval() {
     assert!(!driver.screen().contains("Propose: Suspend"), "{}", driver.screen());
 }
 
-/// A console on Limits, with a rule for refunds that follows `more` other rules in their list.
-fn with_rules(more: usize) -> Driver {
-    let mut policy = "user-groups: { cashiers: { name: Cashiers } }\nrules:\n".to_owned();
-    policy += "  till: { group: cashiers, allow: refund/issue, if: [resource.amount in 0..50] }\n";
-    for n in 0..more {
-        policy += &format!("  a{n}: {{ group: cashiers, allow: stock/count{} }}\n", n / 100);
-    }
+/// A console on Limits, with a rule for refunds.
+fn with_rule() -> Driver {
+    let policy = "user-groups: { cashiers: { name: Cashiers } }
+rules: { till: { group: cashiers, allow: refund/issue, if: [resource.amount in 0..50] } }";
 
-    let mut driver = with_policy(ClusterVersion::V4, policy.as_bytes());
+    let mut driver = with_policy(policy.as_bytes());
     driver.press("5 tab");
     driver
 }
@@ -283,38 +279,36 @@ fn stage_limit(driver: &mut Driver, place: &str, amount: &str) {
 
 #[test]
 fn a_new_rule_never_overwrites_a_concurrently_created_rule_with_the_same_id() {
-    let new_rule: fn(&mut Driver, &str) = |driver, amount| {
+    let stage_rule = |driver: &mut Driver, amount: &str| {
         driver.press("n").type_text("Cashiers").press("enter").type_text("sale/void");
         driver.press("enter").type_text(amount).press("enter enter enter enter");
     };
-    let for_a_place: fn(&mut Driver, &str) = |driver, amount| stage_limit(driver, "north", amount);
 
-    for stage in [new_rule, for_a_place] {
-        for (before, after) in [("", "p enter"), ("p", "enter")] {
-            let mut driver = with_rules(0);
-            let mut other = with_rules(0);
-            stage(&mut driver, "90");
-            stage(&mut other, "60");
+    for (before, after) in [("", "p enter"), ("p", "enter")] {
+        let (mut driver, mut other) = (with_rule(), with_rule());
+        stage_rule(&mut driver, "90");
+        stage_rule(&mut other, "60");
 
-            driver.press(before);
-            others(&mut driver, other.model.stage.edits[0].command.clone());
-            let revision = driver.world.revision();
-            driver.press(after).seconds(2);
+        driver.press(before);
+        others(&mut driver, other.model.stage.edits[0].command.clone());
+        let revision = driver.world.revision();
+        driver.press(after).seconds(2);
 
-            assert_eq!(driver.world.revision(), revision, "{}", driver.screen());
-            assert_shows(&driver, &["already exists"], &[]);
-        }
+        assert_eq!(driver.world.revision(), revision, "{}", driver.screen());
+        assert_shows(&driver, &["already exists"], &[]);
     }
 }
 
 #[test]
-fn a_conflict_is_noticed_beyond_the_first_page_of_rules() {
-    let mut driver = with_rules(bailiwick_policy::limits::PAGE_ROWS_MAX);
-    let mut other = with_rules(0);
-    stage_limit(&mut driver, "north", "30");
-    stage_limit(&mut other, "south", "20");
+fn a_limit_never_overwrites_one_that_was_set_after_its_preview() {
+    let (mut driver, mut other) = (with_rule(), with_rule());
+    stage_limit(&mut driver, "north", "90");
+    stage_limit(&mut other, "north", "60");
 
+    driver.press("p");
     driver.world.given(other.model.stage.edits[0].command.clone());
+    let revision = driver.world.revision();
+    driver.press("enter").seconds(2);
 
-    assert_shows(driver.press("p"), &["conflict"], &[]);
+    assert_eq!(driver.world.revision(), revision, "{}", driver.screen());
 }

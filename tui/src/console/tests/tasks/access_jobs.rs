@@ -7,7 +7,6 @@ use bailiwick_admin::yaml::Budget;
 use bailiwick_policy::command::{Assign, Command, Verb};
 use bailiwick_policy::object::{CredentialKind, Secret};
 use bailiwick_policy::outcome::Outcome;
-use bailiwick_policy::version::ClusterVersion;
 
 use crate::console::effect::Msg;
 use crate::console::tests::driver::Driver;
@@ -21,7 +20,6 @@ const DAY_MS: u64 = 86_400_000;
 
 fn with_policy(policy: &[u8]) -> Fake {
     let world = staffed();
-    world.set_version(ClusterVersion::V5);
     let file = load(policy, Budget::LOCAL).unwrap();
     let commands = plan(file, &world.state.borrow(), &id(ORG), ApplyOptions::default()).unwrap();
     commands.into_iter().for_each(|command| world.given(command));

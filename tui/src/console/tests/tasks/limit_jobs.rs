@@ -2,7 +2,6 @@
 
 use bailiwick_policy::command::Command;
 use bailiwick_policy::object::{CredentialKind, Secret};
-use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::{CheckContext, CheckRequest, Denial};
 
 use super::preview_jobs::apply_all;
@@ -35,17 +34,8 @@ fn signed_in(user: &str) -> Driver {
     signed_in_with(POLICY, user)
 }
 
-/// At cluster version 4, where a limit replaces the exceptions of its rule.
-fn signed_in_at_version_4(user: &str) -> Driver {
-    signed_in_at(ClusterVersion::V4, POLICY, user)
-}
-
 pub(crate) fn signed_in_with(policy: &str, user: &str) -> Driver {
-    signed_in_at(ClusterVersion::V5, policy, user)
-}
-
-fn signed_in_at(version: ClusterVersion, policy: &str, user: &str) -> Driver {
-    let world = with_policy(version, policy.as_bytes()).world;
+    let world = with_policy(policy.as_bytes()).world;
     world.given(Command::CreateCredential {
         id: id("console"),
         label: id("Console"),
@@ -94,8 +84,8 @@ fn stage_limit(driver: &mut Driver, keys: &str, place: &str, amount: i32) {
 
 #[test]
 fn one_zone_gets_a_higher_or_lower_limit_as_one_change() {
-    for (version, amount) in [(4, 75), (4, 30), (5, 75), (5, 30)] {
-        let mut driver = signed_in_at(ClusterVersion(version), POLICY, "ines");
+    for amount in [75, 30] {
+        let mut driver = signed_in("ines");
         stage_limit(&mut driver, "5 tab f", "north", amount);
         assert_shows(&driver, &[&format!("50 → {amount}")], &[]);
         apply(&mut driver);
@@ -147,37 +137,13 @@ fn limits_that_are_staged_together_or_set_meanwhile_all_apply() {
 }
 
 #[test]
-fn at_version_4_a_second_exception_cannot_overwrite_a_pending_one() {
-    let mut driver = signed_in_at_version_4("ines");
-    stage_limit(&mut driver, "5 tab f", "north", 30);
-    stage_limit(&mut driver, "f", "south", 20);
-
-    assert_shows(&driver, &["rule till has a pending change"], &[]);
-    assert_eq!(driver.model.stage.edits.len(), 1);
-}
-
-#[test]
-fn at_version_4_an_exception_that_someone_adds_meanwhile_is_a_conflict() {
-    let mut driver = signed_in_at_version_4("ines");
-    stage_limit(&mut driver, "5 tab f", "north", 30);
-
-    let mut other = signed_in_at_version_4("ines");
-    stage_limit(&mut other, "5 tab f", "south", 20);
-    driver.world.given(other.model.stage.edits[0].command.clone());
-
-    assert_shows(driver.press("p"), &["conflict"], &[]);
-}
-
-#[test]
 fn deleting_a_local_limit_restores_the_general_one() {
-    for version in [ClusterVersion::V4, ClusterVersion::V5] {
-        let mut driver = signed_in_at(version, POLICY, "ines");
-        stage_limit(&mut driver, "5 tab f", "north", 30);
-        apply(&mut driver);
+    let mut driver = signed_in("ines");
+    stage_limit(&mut driver, "5 tab f", "north", 30);
+    apply(&mut driver);
 
-        apply(driver.press("down d"));
-        assert_limits(&driver, [50, 50, 50, 500]);
-    }
+    apply(driver.press("down d"));
+    assert_limits(&driver, [50, 50, 50, 500]);
 }
 
 #[test]

@@ -6,7 +6,6 @@ use bailiwick_policy::ids::RequestId;
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::User;
 use bailiwick_policy::outcome::Outcome;
-use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::At;
 
 use crate::cli::answer::{Answer, Request, answer};
@@ -41,7 +40,6 @@ fn run(world: &Fake, line: &str) -> Exit {
 /// but may assign both groups. Ines is the owner.
 fn signed_in(user: &str) -> Driver {
     let world = retailer();
-    world.set_version(ClusterVersion::V5);
     for line in [
         "user create kim --name 'Kim Lee' --email kim@harbour.example --place store:north-4",
         "user create tess --name 'Tess Lowe' --place store:north-4",
@@ -103,7 +101,6 @@ fn run_schedule(world: &Fake) {
 #[test]
 fn job_an_empty_organisation_gets_stores_people_and_a_first_rule() {
     let world = bare();
-    world.set_version(ClusterVersion::V5);
     run(&world, "org create harbour --name Harbour --owner ines");
     run(&world, "credential create user ines --user ines");
     let mut driver = Driver::over(world.acting_as(id("ines")));

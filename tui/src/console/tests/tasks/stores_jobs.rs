@@ -10,7 +10,6 @@ use bailiwick_policy::ids::Tick;
 use bailiwick_policy::object::{CredentialKind, Secret};
 use bailiwick_policy::report::fleet::Contact;
 use bailiwick_policy::state::OrgState;
-use bailiwick_policy::version::ClusterVersion;
 
 use crate::console::tests::driver::Driver;
 use crate::console::tests::records::id;
@@ -24,7 +23,6 @@ const REDEEM: &str = "/v2/points/7/redeem";
 /// The retailer, as its owner.
 fn owned() -> Fake {
     let world = retailer();
-    world.set_version(ClusterVersion::V5);
 
     let kind = CredentialKind::User { org: id(ORG), user: id("ines") };
     let secret = Secret::TokenHash([41; 32]);

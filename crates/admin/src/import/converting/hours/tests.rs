@@ -1,7 +1,6 @@
 //! Imports and exports of stores with weekly hours, against an in-memory backend.
 
 use bailiwick_policy::command::{Command, GroupRef};
-use bailiwick_policy::version::ClusterVersion;
 use futures::executor::block_on;
 
 use super::{BATCH_STORES, format_cell};
@@ -17,7 +16,6 @@ fn backend() -> TestBackend {
     let backend = TestBackend::new();
     let group = Some(GroupRef::from("POS"));
     backend.given(Command::SetDefault { org: acme(), group, observe: false });
-    backend.cluster().state.cluster_version = ClusterVersion::V4;
     backend
 }
 

@@ -2,7 +2,6 @@
 
 use bailiwick_policy::command::{Command, GroupRef};
 use bailiwick_policy::limits::{IMPORT_ROWS_MAX, SCHEDULE_BYTES_MAX};
-use bailiwick_policy::version::ClusterVersion;
 use futures::executor::block_on;
 
 use crate::backend::Reader;
@@ -13,11 +12,10 @@ use crate::testing::{TestBackend, acme};
 const FILE: &str = "code,name,Postal Code,Franchisee,Password\n\
                     a,A,02134,\"Acme, Inc.\",x\nb,B,75001-1234,,y\n";
 
-fn backend(version: ClusterVersion) -> TestBackend {
+fn backend() -> TestBackend {
     let backend = TestBackend::new();
     let group = Some(GroupRef::from("POS"));
     backend.given(Command::SetDefault { org: acme(), group, observe: false });
-    backend.cluster().state.cluster_version = version;
     backend
 }
 
@@ -50,7 +48,7 @@ fn stored(backend: &TestBackend) -> Vec<String> {
 
 #[test]
 fn extra_columns_become_labels_only_on_request() {
-    let backend = backend(ClusterVersion::V2);
+    let backend = backend();
     let notes = run(&backend, FILE, LabelOptions::default()).unwrap();
     assert!(notes.contains("add `--all-labels` or `--label 'Postal Code'`"), "{notes}");
     assert!(stored(&backend).is_empty());
@@ -69,7 +67,7 @@ fn extra_columns_become_labels_only_on_request() {
 
 #[test]
 fn a_blank_cell_removes_only_its_own_label() {
-    let backend = backend(ClusterVersion::V2);
+    let backend = backend();
     run(&backend, "code,name,state,opened\na,A,TX,12/10/2026\n", all()).unwrap();
     run(&backend, "code,name,label.state\na,A,\n", LabelOptions::default()).unwrap();
     assert_eq!(stored(&backend), ["a opened=12/10/2026"]);
@@ -77,7 +75,7 @@ fn a_blank_cell_removes_only_its_own_label() {
 
 #[test]
 fn an_export_restores_the_labels_elsewhere() {
-    let (source, copy) = (backend(ClusterVersion::V2), backend(ClusterVersion::V2));
+    let (source, copy) = (backend(), backend());
     let text = "code,name,zip,note,Status\na,A,02134,'=1+1,open\nb,B,,'NULL,\nc,C,,\"x\ny\",\n";
     run(&source, text, all()).unwrap();
     assert_eq!(
@@ -113,7 +111,7 @@ fn errors_name_the_line_and_the_remedy() {
         (long.as_str(), all(), "shorten it to 255 characters"),
         (format!("code,name{wide}\n").as_str(), all(), "at most 50 labels"),
     ] {
-        let error = run(&backend(ClusterVersion::V2), text, options).unwrap_err();
+        let error = run(&backend(), text, options).unwrap_err();
         assert!(error.contains(expected), "{error}");
     }
 }
@@ -121,23 +119,15 @@ fn errors_name_the_line_and_the_remedy() {
 #[test]
 fn lost_leading_zeros_are_noted() {
     let text = "code,name,ZIP\na,A,75001\nb,B,2134\n";
-    let notes = run(&backend(ClusterVersion::V2), text, all()).unwrap();
+    let notes = run(&backend(), text, all()).unwrap();
     assert!(notes.contains("such as `2134` on line 3"), "{notes}");
-}
-
-#[test]
-fn version_1_refuses_requested_labels_and_skips_exported_ones() {
-    let backend = backend(ClusterVersion::V1);
-    assert!(run(&backend, FILE, all()).unwrap_err().contains("requires cluster version 2"));
-    let notes = run(&backend, "code,name,label.zip\na,A,1\n", LabelOptions::default()).unwrap();
-    assert!(notes.contains("labels skipped"), "{notes}");
 }
 
 #[test]
 fn every_batch_with_labels_is_small_enough_to_schedule() {
     let rows: Vec<String> = (0..IMPORT_ROWS_MAX).map(|n| format!("s{n},Store,75001")).collect();
     let text = format!("code,name,label.zip\n{}", rows.join("\n"));
-    let (backend, org, layout) = (backend(ClusterVersion::V2), acme(), Layout::default());
+    let (backend, org, layout) = (backend(), acme(), Layout::default());
     let file = block_on(import::read(&backend, &org, ImportKind::Stores, text.as_bytes(), &layout));
     let batches = file.unwrap().batches(&org).unwrap();
     let largest = batches.iter().map(|it| serde_json::to_vec(&it.command).unwrap().len()).max();

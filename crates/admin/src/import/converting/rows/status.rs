@@ -70,8 +70,6 @@ pub enum Status {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct StatusChange {
     pub active: bool,
-    /// Whether it is part of its row's batch. Cluster version 1 needs a command for each user.
-    pub is_in_batch: bool,
 }
 
 /// Whether `true` means suspended under this header. In Entra ID's template, the property

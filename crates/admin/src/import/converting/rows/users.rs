@@ -75,8 +75,6 @@ pub struct Effect {
     pub puts_user: bool,
     /// The memberships that a plain import adds.
     pub memberships: Vec<Addition>,
-    /// Whether each of them needs a batch of its own, as at cluster version 1.
-    pub is_split: bool,
     /// The objects that a sync replaces.
     pub changes: Vec<Delta>,
 }

@@ -1,9 +1,9 @@
 //! Packs whole people into batches, so that an interrupted import leaves each of them either as
 //! they were or as the file says.
 //!
-//! A person can span several batches in three cases: their memberships exceed one batch, the
-//! cluster has version 1, or a sync suspends them before it changes them. Repeating the import
-//! compares the file with the state again, and sends what is still missing.
+//! A person can span several batches in two cases: their memberships exceed one batch, or a sync
+//! suspends them before it changes them. Repeating the import compares the file with the state
+//! again, and sends what is still missing.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -69,7 +69,6 @@ pub(crate) fn put_command<'a>(
 
 /// The batches of a plain import. One without rows continues the batch before it.
 pub(crate) fn batches(people: &[UserImport], org: &OrgCode) -> Result<Vec<Batch>, ImportError> {
-    let without_rows = |command, at: usize| Batch { command, rows: at..at };
     let in_range = |range: Range<usize>| people.get(range).unwrap_or_default();
 
     let mut packed = Vec::new();
@@ -82,14 +81,13 @@ pub(crate) fn batches(people: &[UserImport], org: &OrgCode) -> Result<Vec<Batch>
         )?;
     }
 
-    // At cluster version 1, leavers lose their access before a row can extend it.
-    let suspensions = status::separate_commands(people, org, false).into_iter();
-    let mut all: Vec<Batch> = suspensions.map(|command| without_rows(command, 0)).collect();
+    let mut all = Vec::new();
     for batch in packed {
-        let rest = later_commands(in_range(batch.rows.clone()), org);
+        let memberships = membership_commands(in_range(batch.rows.clone()), org);
+        let rest = memberships.into_iter().skip(MEMBERSHIP_PARTS_MAX);
         let end = batch.rows.end;
         all.push(batch);
-        all.extend(rest.into_iter().map(|command| without_rows(command, end)));
+        all.extend(rest.map(|command| Batch { command, rows: end..end }));
     }
     Ok(all)
 }
@@ -149,21 +147,10 @@ fn first_command(people: &[UserImport], org: &OrgCode) -> Command {
     // Resuming comes first, in case it provides the owner who replaces a suspended one.
     commands
         .extend([true, false].into_iter().filter_map(|active| status::bulk(people, org, active)));
-    commands.extend(membership_commands(people, org).into_iter().take(parts_in_first(people)));
+    commands.extend(membership_commands(people, org).into_iter().take(MEMBERSHIP_PARTS_MAX));
 
     let attachments = people.iter().filter_map(|person| external_ids::edit(person, org)).collect();
     Compound { org: org.clone(), commands, attachments }.into_command()
-}
-
-/// The memberships that [`first_command`] has no room for.
-fn later_commands(people: &[UserImport], org: &OrgCode) -> Vec<Command> {
-    let mut commands = status::separate_commands(people, org, true);
-    commands.extend(membership_commands(people, org).into_iter().skip(parts_in_first(people)));
-    commands
-}
-
-fn parts_in_first(people: &[UserImport]) -> usize {
-    if people.iter().any(|person| person.effect.is_split) { 0 } else { MEMBERSHIP_PARTS_MAX }
 }
 
 /// One command for each group, place and period.

@@ -8,7 +8,6 @@ use bailiwick_policy::name::abbreviate;
 use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, AttachmentValue};
 
 use super::{Existing, Findings};
-use crate::import::converting::notes::UserNote;
 use crate::import::converting::rows::users::UserImport;
 use crate::import::recognising::columns::EXTERNAL_ID;
 
@@ -52,20 +51,6 @@ fn check_unique(
         abbreviate(id.as_str())
     );
     findings.reject(row.line, EXTERNAL_ID, "external_id_taken", message);
-}
-
-/// Adapts a row to cluster version 1, which has no external IDs. A file that merely has such a
-/// column is imported without it.
-pub(super) fn fall_back(row: &mut UserImport, findings: &mut Findings<'_>) {
-    if std::mem::replace(&mut row.external_id, Field::Keep).is_keep() {
-        return;
-    }
-    if findings.layout.mapping(EXTERNAL_ID).is_none() {
-        return findings.note(UserNote::ExternalIdSkipped, row);
-    }
-    let message = "an external ID requires cluster version 2: upgrade every node and raise the \
-                   cluster version, or do not map this column";
-    findings.reject(row.line, EXTERNAL_ID, "version_required", message.to_owned());
 }
 
 pub(super) fn edit(row: &UserImport, org: &OrgCode) -> Option<AttachmentEdit> {

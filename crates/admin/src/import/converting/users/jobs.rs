@@ -8,7 +8,6 @@ use bailiwick_policy::model::temporary_places::has_time_left;
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::report::list::{Item, List};
-use bailiwick_policy::version::ClusterVersion;
 
 use super::groups::Groups;
 use super::linked::DIRECTORY_OWNED;
@@ -47,7 +46,6 @@ pub(super) struct JobReader<'a> {
     pub has_start_column: bool,
     pub has_end_column: bool,
     administrative_groups: HashSet<UserGroupId>,
-    has_placed_memberships: bool,
 }
 
 impl<'a> JobReader<'a> {
@@ -95,7 +93,6 @@ impl<'a> JobReader<'a> {
             has_end_column: findings.has_column(END_DATE),
             periods: Periods::new(rows, now, findings),
             administrative_groups: administrative_groups(reader, org, existing, now).await?,
-            has_placed_memberships: !has_groups || reader.has_version(ClusterVersion::V4).await?,
         })
     }
 
@@ -302,13 +299,6 @@ impl<'a> JobReader<'a> {
         }
 
         let needs = format!("this job needs a membership of its own at {}", place.as_ref()?);
-        if !self.has_placed_memberships {
-            let remedy = "upgrade every node and raise the cluster version, or remove the row";
-            return Some((
-                "version_required",
-                format!("{needs}, which requires cluster version 4: {remedy}"),
-            ));
-        }
         self.administrative_groups.contains(group).then(|| {
             let message = format!(
                 "{needs}, but `{group}` grants Administration permissions, which apply only at all \

@@ -4,14 +4,13 @@
 //! system that knows nothing of it.
 
 use bailiwick_policy::command::Command;
-use bailiwick_policy::ids::{ObjectId, OrgCode, UserId};
+use bailiwick_policy::ids::{OrgCode, UserId};
 use bailiwick_policy::mutation::Mutation;
 
 use super::{Existing, Findings};
 use crate::import::converting::notes::UserNote;
 use crate::import::converting::rows::status::{Status, StatusChange};
 use crate::import::converting::rows::users::UserImport;
-use crate::import::recognising::columns::ACTIVE;
 
 /// Decides whether a row changes its user's status.
 pub(super) fn compare(row: &mut UserImport, existing: &Existing, findings: &mut Findings<'_>) {
@@ -33,40 +32,13 @@ pub(super) fn compare(row: &mut UserImport, existing: &Existing, findings: &mut 
         _unchanged => return,
     };
     findings.note(note, row);
-    row.status_change = Some(StatusChange { active, is_in_batch: true });
-}
-
-/// Adapts a row to cluster version 1, which cannot create and suspend a user in one change.
-pub(super) fn fall_back(row: &mut UserImport, existing: &Existing, findings: &mut Findings<'_>) {
-    let Some(change) = &mut row.status_change else { return };
-    change.is_in_batch = false;
-    if !existing.users.contains_key(&row.row.id) {
-        let message = format!(
-            "creating `user:{}` as suspended requires cluster version 2: upgrade every node and \
-             raise the cluster version, or remove the row",
-            row.row.id
-        );
-        findings.reject(row.line, ACTIVE, "version_required", message);
-    }
+    row.status_change = Some(StatusChange { active });
 }
 
 /// The part of a batch that gives users this status, if any get it.
 pub(super) fn bulk(rows: &[UserImport], org: &OrgCode, active: bool) -> Option<Command> {
-    let users: Vec<UserId> =
-        with_change(rows, StatusChange { active, is_in_batch: true }).collect();
+    let changed = rows.iter().filter(|row| row.status_change == Some(StatusChange { active }));
+    let users: Vec<UserId> = changed.map(|row| row.row.id.clone()).collect();
     (!users.is_empty())
         .then(|| Mutation::SetUsersActive { org: org.clone(), users, active }.into_command())
-}
-
-/// The commands that give users this status one by one, at cluster version 1.
-pub fn separate_commands(rows: &[UserImport], org: &OrgCode, active: bool) -> Vec<Command> {
-    let command = |user| {
-        let target = ObjectId::User(org.clone(), user);
-        if active { Command::Resume { target } } else { Command::Suspend { target } }
-    };
-    with_change(rows, StatusChange { active, is_in_batch: false }).map(command).collect()
-}
-
-fn with_change(rows: &[UserImport], change: StatusChange) -> impl Iterator<Item = UserId> {
-    rows.iter().filter(move |row| row.status_change == Some(change)).map(|row| row.row.id.clone())
 }

@@ -12,7 +12,6 @@ use bailiwick_policy::ids::{OrgCode, UserGroupId};
 use bailiwick_policy::model::temporary_places::has_time_left;
 use bailiwick_policy::object::{User, UserType};
 use bailiwick_policy::place::Place;
-use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::ApiError;
 
 use super::jobs::{JobReader, Listed, first_places, places_without_groups, sorted};
@@ -35,11 +34,6 @@ pub(super) async fn can_start(
         let message = "permission denied: only an owner can sync users; a plain import can add \
                        the jobs at your places";
         return Err(CallError::new(ApiError::FORBIDDEN, message));
-    }
-    if !reader.has_version(ClusterVersion::V4).await? {
-        let message = "a sync requires cluster version 4: upgrade every node and raise the \
-                       cluster version";
-        return Err(CallError::new("version_required", message));
     }
     findings.notes.is_sync = true;
 

@@ -14,7 +14,6 @@ use bailiwick_policy::object::User;
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::state::State;
 use bailiwick_policy::stored::Stored;
-use bailiwick_policy::version::ClusterVersion;
 use bailiwick_testkit::random::SeededRng;
 use futures::executor::block_on;
 
@@ -63,7 +62,6 @@ impl Chain {
         text.extend((0..GROUPS).map(|n| format!("  r{n}: {{ group: g{n}, allow: work/g{n} }}\n")));
 
         let backend = TestBackend::new();
-        backend.cluster().state.cluster_version = ClusterVersion::V4;
         let source = policy_file::load(text.as_bytes(), Budget::LOCAL).unwrap();
         let state = backend.cluster().state.clone();
         for command in policy_file::plan(source, &state, &acme(), ApplyOptions::default()).unwrap()

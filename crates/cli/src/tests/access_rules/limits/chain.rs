@@ -2,15 +2,11 @@
 
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::moment::moment;
-use bailiwick_policy::version::ClusterVersion;
 
 use crate::exit::Exit;
 use crate::testing::{Fake, NOW};
 use crate::tests::in_acme::{done, run};
 use crate::tests::{Seen, file, shelled};
-
-pub const V4: ClusterVersion = ClusterVersion::V4;
-pub const V5: ClusterVersion = ClusterVersion::V5;
 
 pub const DAY_MS: u64 = 86_400_000;
 
@@ -44,9 +40,8 @@ users:
 
 /// The owner `ada` acts. `olga` is a second owner, `nora` the admin of North, and `max` that of
 /// Hawes.
-pub fn chain(version: ClusterVersion) -> Fake {
+pub fn chain() -> Fake {
     let fake = Fake::at(NOW);
-    fake.set_version(version);
     assert_eq!(shelled(&fake, "org create acme --name Acme --owner ada").exit, Exit::Done);
 
     done(&fake, &format!("policy apply {}", file(&fake, "chain.yaml", &[POLICY, RULE].concat())));
@@ -92,6 +87,24 @@ pub fn wait(mut fake: Fake, days: u64) -> Fake {
 #[track_caller]
 pub fn limit(fake: &Fake, place: &str, flags: &str) -> Seen {
     done(fake, &format!("rule limit till --place {place} {flags}"))
+}
+
+/// Creates an unlinked copy of `till`, as cluster version 4 stored a limit. Returns its ID.
+#[track_caller]
+pub fn copy(fake: &Fake, place: &str, amount: u32, flags: &str) -> String {
+    let id = format!("{}-cashiers-refund", place.split_once(':').unwrap().1);
+    let terms =
+        format!("--group Cashiers --allow refund/issue --if 'resource.amount in 0..{amount}'");
+    done(fake, &format!("rule create {id} {terms} --place {place} {flags}"));
+    id
+}
+
+/// Adds an exception to a rule, which a copy with a lower amount needs.
+#[track_caller]
+pub fn except(fake: &Fake, rule: &str, place: &str) {
+    let earlier = fake.org("acme").rules.get(rule).unwrap().terms.except.clone();
+    let earlier = String::from_iter(earlier.iter().map(|place| format!("{place},")));
+    done(fake, &format!("rule edit {rule} --except-place {earlier}{place}"));
 }
 
 /// Asserts that Kim may refund exactly up to an amount at each store.

@@ -2,7 +2,7 @@
 
 use bailiwick_policy::limits::ACTION_RULES_MAX;
 
-use super::chain::{V5, acting, assert_amounts, chain, day, limit, printed, run_as, wait};
+use super::chain::{acting, assert_amounts, chain, day, limit, printed, run_as, wait};
 use crate::exit::Exit;
 use crate::tests::access_rules::rules::assert_fails;
 use crate::tests::in_acme::{done, run};
@@ -10,7 +10,7 @@ use crate::tests::{assert_has, file};
 
 #[test]
 fn a_temporary_limit_needs_no_schedule_and_leaves_nothing_behind() {
-    let fake = chain(V5);
+    let fake = chain();
     let seen =
         limit(&fake, "store:york", &format!("--up-to 20 --from {} --until {}", day(1), day(3)));
     assert!(!printed(&seen).contains("warning"), "{seen:?}");
@@ -29,7 +29,7 @@ fn a_temporary_limit_needs_no_schedule_and_leaves_nothing_behind() {
 
 #[test]
 fn a_limit_warns_of_those_that_override_it() {
-    let fake = chain(V5);
+    let fake = chain();
     limit(&fake, "store:york", "--up-to 20");
     limit(&fake, "concept:outlet", "--up-to 30");
     limit(&fake, "store:rye", "--up-to 10");
@@ -44,7 +44,7 @@ fn a_limit_warns_of_those_that_override_it() {
 
 #[test]
 fn a_lasting_limit_ends_a_higher_temporary_one_and_says_so() {
-    let fake = chain(V5);
+    let fake = chain();
     limit(&fake, "store:york", &format!("--up-to 80 --until {}", day(5)));
 
     let seen = limit(&fake, "store:york", "--up-to 20");
@@ -54,7 +54,7 @@ fn a_lasting_limit_ends_a_higher_temporary_one_and_says_so() {
 
 #[test]
 fn a_lower_general_amount_names_the_limits_that_stay_higher() {
-    let fake = chain(V5);
+    let fake = chain();
     limit(&fake, "store:york", "--up-to 40");
 
     let seen = done(&fake, "rule edit till --up-to 30");
@@ -64,7 +64,7 @@ fn a_lower_general_amount_names_the_limits_that_stay_higher() {
 
 #[test]
 fn a_limit_warns_of_another_rule_that_permits_more() {
-    let fake = chain(V5);
+    let fake = chain();
     done(&fake, "rule create any --group Cashiers --allow refund/issue --until 3d");
 
     assert_has(&printed(&limit(&fake, "store:york", "--up-to 20")), "rule `any` permits more");
@@ -73,7 +73,7 @@ fn a_limit_warns_of_another_rule_that_permits_more() {
 
 #[test]
 fn a_change_that_would_break_a_limit_is_refused_with_its_remedy() {
-    let fake = chain(V5);
+    let fake = chain();
     limit(&fake, "store:york", "--up-to 20");
     limit(&fake, "zone:south", "--up-to 80");
 
@@ -98,7 +98,7 @@ fn a_change_that_would_break_a_limit_is_refused_with_its_remedy() {
 
 #[test]
 fn a_derived_rule_keeps_the_written_exceptions_and_ends_with_its_rule() {
-    let fake = chain(V5);
+    let fake = chain();
     limit(&fake, "zone:north", "--up-to 80");
     done(&fake, &format!("rule edit till --except-place store:rye --until {}", day(2)));
     done(&fake, "store edit rye --zone north");
@@ -112,7 +112,7 @@ fn a_derived_rule_keeps_the_written_exceptions_and_ends_with_its_rule() {
 
 #[test]
 fn removing_a_place_or_a_group_removes_its_limits() {
-    let fake = chain(V5);
+    let fake = chain();
     limit(&fake, "store:york", "--up-to 20");
     limit(&fake, "store:web", "--up-to 30");
 
@@ -129,7 +129,7 @@ fn removing_a_place_or_a_group_removes_its_limits() {
 
 #[test]
 fn a_deferred_edit_of_other_fields_survives_a_new_limit() {
-    let fake = chain(V5);
+    let fake = chain();
     done(&fake, &format!("rule edit till --if 'resource.amount in 0..60' --when {}", day(1)));
 
     assert!(!printed(&limit(&fake, "store:york", "--up-to 20")).contains("voids"));
@@ -139,7 +139,7 @@ fn a_deferred_edit_of_other_fields_survives_a_new_limit() {
 #[test]
 fn a_deferred_limit_conflicts_once_its_rule_limits_something_else() {
     for edit in ["--allow refund/void", "--if 'resource.percent in 0..50'"] {
-        let fake = chain(V5);
+        let fake = chain();
         limit(&fake, "store:york", &format!("--up-to 80 --when {}", day(1)));
         assert_has(&printed(&done(&fake, &format!("rule edit till {edit}"))), "voids pending work");
 
@@ -151,7 +151,7 @@ fn a_deferred_limit_conflicts_once_its_rule_limits_something_else() {
 
 #[test]
 fn an_admin_requests_a_limit_with_a_period_and_is_shown_the_change() {
-    let fake = chain(V5);
+    let fake = chain();
     limit(&fake, "zone:north", "--up-to 30");
     limit(&fake, "store:rye", "--up-to 7");
 
@@ -173,7 +173,7 @@ fn an_admin_requests_a_limit_with_a_period_and_is_shown_the_change() {
 
 #[test]
 fn a_request_does_not_tell_a_hidden_place_from_a_missing_one() {
-    let max = acting(chain(V5), "max");
+    let max = acting(chain(), "max");
     let answers = ["rye", "bay"].map(|store| {
         let seen =
             run(&max, &format!("rule limit till --place store:{store} --up-to 80 --propose"));
@@ -185,7 +185,7 @@ fn a_request_does_not_tell_a_hidden_place_from_a_missing_one() {
 
 #[test]
 fn only_an_owner_changes_limits_by_a_move_or_an_undo() {
-    let fake = chain(V5);
+    let fake = chain();
     limit(&fake, "zone:dales", "--up-to 80");
     limit(&fake, "store:york", "--up-to 60");
     let undo = format!("undo {}", fake.revision());
@@ -202,7 +202,7 @@ fn only_an_owner_changes_limits_by_a_move_or_an_undo() {
 
 #[test]
 fn the_maximum_is_reported_in_limits() {
-    let fake = chain(V5);
+    let fake = chain();
     let stores = 0..ACTION_RULES_MAX;
     let text: String = stores.clone().map(|n| format!("  s{n}: {{ name: S{n} }}\n")).collect();
     done(
@@ -226,7 +226,7 @@ fn the_maximum_is_reported_in_limits() {
 
 #[test]
 fn a_refused_move_names_no_limit_to_an_admin() {
-    let fake = chain(V5);
+    let fake = chain();
     done(&fake, "zone create moors --name Moors --parent north");
     limit(&fake, "zone:dales", "--up-to 100");
     limit(&fake, "zone:moors", "--up-to 20");
@@ -245,7 +245,7 @@ fn a_refused_move_names_no_limit_to_an_admin() {
 
 #[test]
 fn a_limit_that_a_rule_with_more_conditions_exceeds_gets_a_warning() {
-    let fake = chain(V5);
+    let fake = chain();
     let terms = "--group Cashiers --allow refund/issue --if 'resource.amount in 0..40'";
     done(&fake, &format!("rule create verified {terms} --if 'context.mfa = true'"));
 

@@ -1,59 +1,26 @@
-//! The unlinked copies of cluster version 4: what is refused there, and how they become limits.
+//! How the unlinked copies that cluster version 4 stored become limits.
 
-use super::chain::{V4, V5, acting, assert_amounts, chain, day, limit, printed, wait};
+use super::chain::{assert_amounts, chain, copy, day, except, limit, printed, wait};
 use crate::exit::Exit;
+use crate::testing::Fake;
 use crate::tests::access_rules::rules::assert_fails;
 use crate::tests::in_acme::{done, run};
 use crate::tests::{assert_has, file};
 
 const COPY: &str = "york-cashiers-refund";
 
-#[test]
-fn version_4_refuses_what_it_could_plan_wrongly() {
-    let fake = chain(V4);
-    limit(&fake, "zone:north", "--up-to 30");
-    limit(&fake, "store:rye", "--up-to 20");
-
-    let max = acting(fake, "max");
-    let request = "rule limit till --place store:hawes --up-to 80 --propose";
-    assert_fails(&max, request, Exit::Failed, "names places that you do not see");
-
-    let fake = acting(max, "ada");
-    limit(&fake, "store:web", &format!("--up-to 10 --until {}", day(2)));
-    let second = "rule limit till --place zone:south --up-to 40";
-    assert_fails(&fake, second, Exit::Failed, "bailiwick cluster upgrade");
-    assert_fails(
-        &fake,
-        "rule edit till --up-to 60 --when 1d",
-        Exit::Failed,
-        "also changes `rule:till`",
-    );
-
-    // A higher limit is a new rule, which no pending work names.
-    limit(&fake, "zone:south", "--up-to 90 --until 9d");
-}
-
-#[test]
-fn version_4_removes_a_copy_with_its_exception() {
-    let fake = chain(V4);
-    limit(&fake, "store:york", "--up-to 20");
-    limit(&fake, "store:york", "--remove");
-
-    assert_amounts(&fake, &[("york", 50)]);
-    assert_fails(
-        &fake,
-        "rule limit till --place store:york --remove",
-        Exit::Failed,
-        "no such limit",
-    );
+/// York has a limit of 20.
+fn with_lower_copy() -> Fake {
+    let fake = chain();
+    copy(&fake, "store:york", 20, "");
+    except(&fake, "till", "store:york");
+    fake
 }
 
 #[test]
 fn lint_prints_the_command_that_converts_a_copy() {
-    let fake = chain(V4);
-    limit(&fake, "store:york", "--up-to 20");
-    limit(&fake, "zone:south", &format!("--up-to 80 --from {} --until {}", day(1), day(2)));
-    fake.set_version(V5);
+    let fake = with_lower_copy();
+    copy(&fake, "zone:south", 80, &format!("--from {} --until {}", day(1), day(2)));
 
     let findings = run(&fake, "policy lint").stdout;
     let (_, command) = findings.split_once("convert it with `bailiwick ").expect(&findings);
@@ -67,8 +34,7 @@ fn lint_prints_the_command_that_converts_a_copy() {
 
 #[test]
 fn an_edit_warns_of_the_copies_that_it_misses_and_lint_finds_them_afterwards() {
-    let fake = chain(V4);
-    limit(&fake, "store:york", "--up-to 20");
+    let fake = with_lower_copy();
 
     let seen = done(&fake, "rule edit till --add-if 'context.mfa = true'");
     assert_has(
@@ -77,7 +43,6 @@ fn an_edit_warns_of_the_copies_that_it_misses_and_lint_finds_them_afterwards() {
     );
     assert_has(&run(&fake, "policy lint").stdout, &format!("rule `{COPY}` has other conditions"));
 
-    fake.set_version(V5);
     done(&fake, &format!("rule edit {COPY} --add-if 'context.mfa = true'"));
     limit(&fake, "store:york", "--up-to 20");
     assert_eq!(fake.org("acme").written_rules().count(), 1);
@@ -85,10 +50,9 @@ fn an_edit_warns_of_the_copies_that_it_misses_and_lint_finds_them_afterwards() {
 
 #[test]
 fn a_conversion_that_would_change_an_amount_is_refused() {
-    let fake = chain(V4);
-    limit(&fake, "store:york", "--up-to 60");
-    limit(&fake, "zone:north", "--up-to 80");
-    fake.set_version(V5);
+    let fake = chain();
+    copy(&fake, "store:york", 60, "");
+    copy(&fake, "zone:north", 80, "");
 
     let line = "rule limit till --place store:reeth --up-to 20";
     assert_fails(&fake, line, Exit::Failed, "at store:york from 80 to 60");
@@ -99,9 +63,9 @@ fn a_conversion_that_would_change_an_amount_is_refused() {
 
 #[test]
 fn the_scheduled_end_of_an_old_limit_runs_after_the_upgrade() {
-    let fake = chain(V4);
-    limit(&fake, "store:york", &format!("--up-to 20 --until {}", day(2)));
-    fake.set_version(V5);
+    let fake = with_lower_copy();
+    done(&fake, &format!("rule edit till --no-except-place --when {}", day(2)));
+    done(&fake, &format!("rule remove {COPY} --when {}", day(2)));
 
     let line = "rule limit till --place store:rye --up-to 30";
     assert_fails(&fake, line, Exit::Failed, "is pending, and changes rule");
@@ -114,10 +78,8 @@ fn the_scheduled_end_of_an_old_limit_runs_after_the_upgrade() {
 
 #[test]
 fn undoing_a_conversion_keeps_the_copy_and_its_exception() {
-    let fake = chain(V4);
-    limit(&fake, "store:york", "--up-to 20");
+    let fake = with_lower_copy();
     let first = fake.revision();
-    fake.set_version(V5);
     done(&fake, &format!("rule limit {COPY} --place store:rye --up-to 30"));
     assert_eq!(run(&fake, &format!("undo {first}")).exit, Exit::Failed);
 
@@ -128,10 +90,8 @@ fn undoing_a_conversion_keeps_the_copy_and_its_exception() {
 
 #[test]
 fn a_file_that_still_lists_a_converted_copy_is_refused() {
-    let fake = chain(V4);
-    limit(&fake, "store:york", "--up-to 20");
+    let fake = with_lower_copy();
     let export = file(&fake, "old.yaml", &done(&fake, "export org").stdout);
-    fake.set_version(V5);
     limit(&fake, "store:york", "--up-to 10");
 
     assert_fails(&fake, &format!("policy apply {export}"), Exit::Failed, "list it under `limits`");
@@ -140,7 +100,7 @@ fn a_file_that_still_lists_a_converted_copy_is_refused() {
 
 #[test]
 fn a_copy_that_cannot_be_converted_blocks_only_its_own_place() {
-    let fake = chain(V5);
+    let fake = chain();
     let terms = "--group Cashiers --allow refund/issue --if 'resource.amount in 0..20'";
     done(&fake, "rule edit till --except-place store:rye");
     done(&fake, &format!("rule create rye {terms} --place store:rye --until {}", day(2)));
@@ -156,7 +116,7 @@ fn a_copy_that_cannot_be_converted_blocks_only_its_own_place() {
 
 #[test]
 fn a_conversion_may_change_the_amount_that_the_command_asks_for() {
-    let fake = chain(V5);
+    let fake = chain();
     let terms = "--group Cashiers --allow refund/issue --if 'resource.amount in 0..10'";
     done(&fake, &format!("rule create low {terms} --place zone:north"));
 

@@ -5,7 +5,7 @@ use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::outcome::Outcome;
 use bailiwick_policy::stored::{Delta, Stored};
 
-use super::chain::{RULE, V4, V5, assert_amounts, chain, day, limit, printed, wait};
+use super::chain::{RULE, assert_amounts, chain, day, limit, printed, wait};
 use crate::exit::Exit;
 use crate::testing::Fake;
 use crate::tests::in_acme::{done, run};
@@ -16,7 +16,7 @@ fn apply(fake: &Fake, text: &str, flags: &str) -> Seen {
 }
 
 fn with_limits() -> Fake {
-    let fake = chain(V5);
+    let fake = chain();
     limit(&fake, "store:york", "--up-to 19.99");
     limit(&fake, "zone:south", &format!("--up-to 30 --until {}", day(2)));
     fake
@@ -38,13 +38,8 @@ fn an_export_has_the_rule_as_written_and_stays_equal_once_a_limit_has_expired() 
 }
 
 #[test]
-fn only_version_5_exports_and_accepts_the_section() {
-    assert_has(&done(&chain(V5), "export org").stdout, "limits: {}");
-
-    let old = chain(V4);
-    assert!(!done(&old, "export org").stdout.contains("limits"));
-    let refused = apply(&old, "limits: { till: { 'store:york': [{ up-to: 20 }] } }", "");
-    assert_has(&refused.stderr, "requires cluster version 5");
+fn an_export_has_the_section_even_without_limits() {
+    assert_has(&done(&chain(), "export org").stdout, "limits: {}");
 }
 
 #[test]
@@ -96,9 +91,8 @@ fn a_faulty_limit_is_reported_with_its_line() {
     }
 }
 
-/// A released client reads the stored rules, and knows no limits.
 #[test]
-fn the_file_of_a_released_client_neither_lifts_a_limit_nor_changes_a_derived_rule() {
+fn a_change_of_the_stored_rules_neither_lifts_a_limit_nor_changes_a_derived_rule() {
     let fake = with_limits();
     let submit = |id: &str, edit: fn(&mut AccessRule)| {
         let before = fake.org("acme").rules.get(id).unwrap().clone();

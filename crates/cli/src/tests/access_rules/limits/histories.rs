@@ -9,13 +9,12 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use bailiwick_policy::version::ClusterVersion;
 use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;
 use proptest::sample::{select, subsequence};
 
-use super::chain::{DAY_MS, RULE, acting, chain, day, printed};
+use super::chain::{DAY_MS, RULE, acting, chain, copy, day, except, printed};
 use super::oracle::{Ask, Asked, Day, Oracle};
 use super::probes::{self, AMOUNTS, Checked, STORES, permitted_amount};
 use crate::exit::Exit;
@@ -103,7 +102,7 @@ fn step() -> impl Strategy<Value = Step> {
     ]
 }
 
-/// Lasting limits that version 4 gets right: a zone's, and then those of different stores.
+/// Lasting limits to store as unlinked copies: a zone's, and then those of different stores.
 fn old_limits() -> impl Strategy<Value = Vec<Asked>> {
     let places = subsequence([&["zone:south"], &STORES[..4]].concat(), 0..4);
     (places, vec(select(&AMOUNTS), 4)).prop_map(|(places, amounts)| {
@@ -115,8 +114,8 @@ fn old_limits() -> impl Strategy<Value = Vec<Asked>> {
 proptest! {
     #[test]
     fn ac_30_every_history_decides_as_was_asked(old in old_limits(), steps in vec(step(), 10..30)) {
-        let mut history = History::new(ClusterVersion::V4);
-        history.upgrade_with(&old)?;
+        let mut history = History::new();
+        history.convert(&old)?;
 
         for step in steps {
             history.take(step)?;
@@ -129,24 +128,22 @@ proptest! {
     }
 }
 
-/// The planning of version 4 is kept, so the oracle can be seen to find its faults.
 #[test]
 fn the_oracle_finds_that_a_new_condition_misses_an_unlinked_copy() {
-    let mut history = History::new(ClusterVersion::V4);
+    let mut history = History::new();
     let limit = Asked { place: "store:york", amount: 20, from: None, until: None };
-    for ask in [Ask::Limit(limit), Ask::RequireMfa(true)] {
-        probes::check_decisions(&history.state(), &history.oracle, 0).unwrap();
-        history.take(Step::Ask(ask)).unwrap();
-    }
+    history.add_copy(limit);
+    probes::check_decisions(&history.state(), &history.oracle, 0).unwrap();
+    history.take(Step::Ask(Ask::RequireMfa(true))).unwrap();
 
     let fault = probes::check_decisions(&history.state(), &history.oracle, 0).unwrap_err();
     assert!(fault.to_string().contains("0 at store:york on day 0, mfa false"), "{fault}");
 }
 
 impl History {
-    fn new(version: ClusterVersion) -> Self {
+    fn new() -> Self {
         Self {
-            fake: Some(chain(version)),
+            fake: Some(chain()),
             oracle: Oracle::new(),
             today: 0,
             schedules: BTreeMap::new(),
@@ -172,20 +169,18 @@ impl History {
         probes::check_derived(&self.state())
     }
 
-    /// Sets limits at version 4, upgrades the cluster, and converts them by repeating one.
-    fn upgrade_with(&mut self, limits: &[Asked]) -> Checked {
+    /// Stores limits as unlinked copies, and converts them by repeating one.
+    fn convert(&mut self, limits: &[Asked]) -> Checked {
         for limit in limits.iter().filter(|it| it.amount != Oracle::new().general) {
-            // Version 4 refuses the amount that a store inherits.
+            // Version 4 made no copy with the amount that a store inherits.
             if !limit.place.starts_with("store:")
                 || self.oracle.amount(limit.place, 0) != limit.amount
             {
-                done(self.fake(), &line(Ask::Limit(*limit)));
-                self.oracle.apply(Ask::Limit(*limit), 0);
+                self.add_copy(*limit);
             }
         }
         probes::check_decisions(&self.state(), &self.oracle, 0)?;
 
-        self.fake().set_version(ClusterVersion::V5);
         let ids =
             |fake: &Fake| Vec::from_iter(fake.org("acme").rules.iter().map(|it| it.id.clone()));
         let before = ids(self.fake());
@@ -194,6 +189,23 @@ impl History {
         }
         prop_assert_eq!(ids(self.fake()), before);
         self.check()
+    }
+
+    /// Stores a limit as a copy, and excepts its place from each rule that permits more there.
+    fn add_copy(&mut self, limit: Asked) {
+        let Asked { place, amount, .. } = limit;
+        let south = self.oracle.limits.iter().find(|it| it.place == "zone:south");
+        let south = south.filter(|_| place == "store:rye").map(|it| it.amount);
+        let general = self.oracle.general;
+
+        copy(self.fake(), place, amount, "");
+        if amount < general && south.is_none_or(|south| general < south) {
+            except(self.fake(), "till", place);
+        }
+        if south.is_some_and(|south| amount < south) {
+            except(self.fake(), "south-cashiers-refund", place);
+        }
+        self.oracle.apply(Ask::Limit(limit), 0);
     }
 
     fn take(&mut self, step: Step) -> Checked {

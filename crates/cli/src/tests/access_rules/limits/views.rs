@@ -2,14 +2,14 @@
 
 use serde_json::json;
 
-use super::chain::{V5, acting, chain, day, limit, printed};
+use super::chain::{acting, chain, day, limit, printed};
 use crate::testing::Fake;
 use crate::tests::access_rules::rules::field;
 use crate::tests::assert_has;
 use crate::tests::in_acme::{done, run};
 
 fn with_limits() -> Fake {
-    let fake = chain(V5);
+    let fake = chain();
     limit(&fake, "zone:north", "--up-to 80");
     limit(&fake, "store:rye", "--up-to 7");
     limit(&fake, "store:york", &format!("--up-to 20 --until {}", day(3)));
