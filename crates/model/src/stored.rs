@@ -13,7 +13,7 @@ use crate::audit_retention::AuditRetention;
 use crate::hours::Hours;
 use crate::ids::{ObjectId, OrgCode, UserId};
 use crate::object::*;
-use crate::version::Feature;
+use crate::version::ClusterVersion;
 pub use attachment::{Attachment, AttachmentEdit, AttachmentKind, AttachmentValue, Grants};
 pub use record::{Record, RecordId, RecordValue};
 
@@ -132,18 +132,19 @@ object_accessors! {
 }
 
 impl Stored {
-    /// The feature that a cluster must support to store this. `None` if every version can.
-    pub fn feature(&self) -> Option<Feature> {
+    /// The oldest cluster version that can store this.
+    pub fn min_version(&self) -> ClusterVersion {
         match self {
-            Self::Attachment(attachment) => Some(attachment.value.feature()),
-            Self::Record(record) => Some(record.value.feature()),
-            Self::Erasure(_) => Some(Feature::ERASURE),
-            Self::AuditRetention(_) => Some(Feature::AUDIT_RETENTION),
-            Self::Rule(_) => Some(Feature::RULES),
-            Self::Hours(_) => Some(Feature::HOURS),
-            Self::Proposal(proposal) if proposal.has_patch() => {
-                Some(Feature::v2("a proposal with its planned changes", "make the change directly"))
-            }
+            Self::Attachment(attachment) => attachment.value.min_version(),
+            Self::Rule(_) | Self::Hours(_) => ClusterVersion::V4,
+            Self::AuditRetention(_) => ClusterVersion::V3,
+            Self::Record(record) => match record.value {
+                RecordValue::Schedule(_)
+                | RecordValue::Review(_)
+                | RecordValue::ReviewedUser(_) => ClusterVersion::V2,
+            },
+            Self::Erasure(_) => ClusterVersion::V2,
+            Self::Proposal(proposal) if proposal.has_patch() => ClusterVersion::V2,
             Self::Cluster(_)
             | Self::Org(_)
             | Self::Zone(_)
@@ -167,7 +168,7 @@ impl Stored {
             | Self::Platform(_)
             | Self::Clock(_)
             | Self::Proposal(_)
-            | Self::Tombstone(_) => None,
+            | Self::Tombstone(_) => ClusterVersion::V1,
         }
     }
 

@@ -113,7 +113,7 @@ impl<'a> Draft<'a> {
     /// Adds or replaces an attachment. An internal one is left out if the cluster cannot store it.
     pub(super) fn attach(&mut self, org: &OrgCode, target: ObjectId, value: AttachmentValue) {
         let kind = value.kind();
-        if !kind.is_internal() || kind.feature().version <= self.state.cluster_version {
+        if !kind.is_internal() || kind.min_version() <= self.state.cluster_version {
             self.put(Attachment { org: org.clone(), target, value, meta: self.new_meta() }.into());
         }
     }

@@ -5,12 +5,12 @@
 
 use bailiwick_model::outcome::Rejection;
 use bailiwick_model::stored::Delta;
-use bailiwick_model::version::{ClusterVersion, Feature};
+use bailiwick_model::version::ClusterVersion;
 
 /// Rejects changes that leave an object which needs a newer version than the cluster's.
 pub(super) fn check_changes(cluster: ClusterVersion, changes: &[Delta]) -> Result<(), Rejection> {
-    let features = changes.iter().filter_map(|change| change.after.as_ref()?.feature());
-    Feature::newest(features).map_or(Ok(()), |feature| feature.check(cluster))
+    let mut written = changes.iter().filter_map(|change| change.after.as_ref());
+    written.try_for_each(|object| cluster.require(object.min_version()))
 }
 
 #[cfg(test)]

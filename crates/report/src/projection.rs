@@ -22,7 +22,7 @@ use bailiwick_model::object::{Secret, User};
 use bailiwick_model::place::Place;
 use bailiwick_model::state::{OrgState, State};
 use bailiwick_model::stored::Stored;
-use bailiwick_model::version::{ClusterVersion, VersionRange};
+use bailiwick_model::version::VersionRange;
 use serde::{Deserialize, Serialize};
 
 pub use self::changes::Changes;
@@ -207,16 +207,6 @@ impl<'a> Projector<'a> {
         let attached = self.org.attachments.objects_of(object.id());
         all.push(object);
         all.extend(attached.filter(redact::is_sent));
-    }
-}
-
-impl Part {
-    /// Removes the objects that a follower of an older build could not decode, and returns whether
-    /// there were any. The follower then denies what only they grant.
-    pub fn limit_to(&mut self, version: ClusterVersion) -> bool {
-        let complete = self.objects.len();
-        self.objects.retain(|object| object.feature().is_none_or(|it| it.version <= version));
-        self.objects.len() < complete
     }
 }
 

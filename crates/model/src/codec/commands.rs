@@ -32,7 +32,7 @@ use crate::schedule::{NewSchedule, ScheduleCommand};
 use crate::sign_in::SignInCommand;
 use crate::stored::{AttachmentEdit, Delta, Stored};
 use crate::temporary_places::Widening;
-use crate::version::{ClusterVersion, Feature};
+use crate::version::ClusterVersion;
 
 pub(super) const COMPOUND: &str = "command:compound";
 pub(super) const EXTENDED: &str = "command:extended";
@@ -90,14 +90,6 @@ pub fn decode(command: &Command, version: ClusterVersion) -> Result<Decoded, Rej
             Ok(Decoded { idempotency: Some(idempotency), mutation: decoder.mutation(&command)? })
         }
         None => Ok(Decoded { idempotency: None, mutation: decoder.mutation(command)? }),
-    }
-}
-
-impl Decoded {
-    /// The feature that sets the minimum cluster version of the whole command.
-    pub fn feature(&self) -> Option<Feature> {
-        let of_key = self.idempotency.map(|_| Feature::IDEMPOTENCY);
-        Feature::newest(of_key.into_iter().chain(self.mutation.operation().feature))
     }
 }
 

@@ -322,7 +322,7 @@ fn the_stored_form_of_each_wrapped_command_never_changes() {
     for (tag, json) in COMMANDS {
         let command = apply(object(tag, json));
         let mutation = decode(&command, ClusterVersion::V2).expect(json).mutation;
-        assert!(mutation.operation().feature.is_some(), "{json}");
+        assert!(!matches!(mutation, Mutation::Apply { .. }), "{json}");
         assert_eq!(bytes(&mutation.into_command()), bytes(&command));
     }
 }

@@ -4,10 +4,8 @@
 use super::Edit::{Additive, Exact, Replacing};
 use super::Urgency::{Growth, Ordinary, Urgent};
 use super::{Approval, Edit, EntryKind, Nesting, Operation, Sender, Urgency};
-use crate::codec::platform_role;
 use crate::command::{Command, PutMode, Verb};
 use crate::ids::{ObjectId, OrgCode};
-use crate::version::Feature;
 
 pub(crate) fn operation(command: &Command) -> Operation<'_> {
     match command {
@@ -120,11 +118,9 @@ pub(crate) fn operation(command: &Command) -> Operation<'_> {
         }
         Command::RotateKey { org, .. } => change("application rotate-key", org, Growth, Exact),
 
-        Command::CreateCredential { kind, .. } => Operation {
-            feature: platform_role(kind)
-                .map(|_| Feature::v2("this kind of credential", "use an operator's")),
-            ..change("credential create", kind.org(), Growth, Exact)
-        },
+        Command::CreateCredential { kind, .. } => {
+            change("credential create", kind.org(), Growth, Exact)
+        }
         Command::RevokeCredential { .. } => direct("credential revoke", None, Urgent),
         Command::Invite { org, .. } => change("user invite", org, Growth, Exact),
         // The invitation was approved, if that was required.
@@ -167,7 +163,6 @@ fn change<'a>(
         approval: Approval::Required,
         nesting: Nesting::Compound,
         edit: edit.into(),
-        feature: None,
     }
 }
 

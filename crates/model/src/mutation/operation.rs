@@ -6,10 +6,8 @@ use crate::access_rule::RuleCommand;
 use crate::command::{Command, Verb};
 use crate::hours::HoursCommand;
 use crate::ids::{ObjectId, OrgCode};
-use crate::provider_session::ProviderSession;
 use crate::review::{ReviewCommand, Verdict};
-use crate::stored::{AttachmentEdit, AttachmentKind, Delta, Stored};
-use crate::version::Feature;
+use crate::stored::{AttachmentEdit, AttachmentKind, Delta};
 
 /// The properties of a mutation that do not depend on the state.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -24,8 +22,6 @@ pub struct Operation<'a> {
     pub approval: Approval,
     pub nesting: Nesting,
     pub edit: Edit,
-    /// What sets the minimum cluster version. `None` if every version can run the mutation.
-    pub feature: Option<Feature>,
 }
 
 /// Who can submit a mutation.
@@ -87,16 +83,9 @@ impl Mutation {
     pub fn operation(&self) -> Operation<'_> {
         match self {
             Self::Basic(command) => basic::operation(command),
-            Self::Apply { org, changes } => {
-                Operation { feature: feature_of(changes), ..basic::apply(org) }
-            }
-            Self::Revert { changes, .. } => Operation {
-                feature: feature_of(changes),
-                ..basic::revert(changes.iter().find_map(Delta::org))
-            },
-            Self::Propose { org, proposed, .. } => {
-                Operation { feature: proposed.mutation.operation().feature, ..basic::propose(org) }
-            }
+            Self::Apply { org, .. } => basic::apply(org),
+            Self::Revert { changes, .. } => basic::revert(changes.iter().find_map(Delta::org)),
+            Self::Propose { org, .. } => basic::propose(org),
             Self::Compound { org, parts, edits } => Operation {
                 name: compound_name(parts, edits),
                 org: Some(org),
@@ -110,12 +99,8 @@ impl Mutation {
                 } else {
                     Edit::Replacing
                 },
-                feature: compound_feature(parts, edits),
             },
-            Self::Expiring { command, .. } => Operation {
-                feature: Some(Feature::v2("a credential with a lifetime", "omit it")),
-                ..basic::operation(command)
-            },
+            Self::Expiring { command, .. } => basic::operation(command),
             Self::Provision { org, request } => Operation {
                 name: request.name(),
                 org: Some(org),
@@ -126,13 +111,9 @@ impl Mutation {
                 approval: Approval::Exempt,
                 nesting: Nesting::Nothing,
                 edit: Edit::Exact,
-                feature: Some(AttachmentKind::Directory.feature()),
             },
-            Self::SetUsersActive { org, active, .. } => Operation {
-                feature: Some(Feature::v2("changing the status of several users", "name one")),
-                ..basic::set_active(Some(org), *active)
-            },
-            Self::SignIn { org, request, session } => Operation {
+            Self::SetUsersActive { org, active, .. } => basic::set_active(Some(org), *active),
+            Self::SignIn { org, request, .. } => Operation {
                 name: request.name(),
                 org: Some(org),
                 sender: Sender::Node,
@@ -142,11 +123,6 @@ impl Mutation {
                 approval: Approval::Exempt,
                 nesting: Nesting::Nothing,
                 edit: Edit::Exact,
-                feature: Some(if *session == ProviderSession::default() {
-                    AttachmentKind::SignIn.feature()
-                } else {
-                    AttachmentKind::ProviderSessions.feature()
-                }),
             },
             Self::EraseUser { org, .. } => Operation {
                 name: "user erase",
@@ -156,7 +132,6 @@ impl Mutation {
                 approval: Approval::Required,
                 nesting: Nesting::Proposal,
                 edit: Edit::Exact,
-                feature: Some(Feature::ERASURE),
             },
             Self::AssignGroupSets { org, request } => Operation {
                 name: "user-group sets",
@@ -166,7 +141,6 @@ impl Mutation {
                 approval: Approval::Required,
                 nesting: Nesting::Compound,
                 edit: request.verb.into(),
-                feature: Some(AttachmentKind::PermissionSets.feature()),
             },
             Self::Widen { org, request } => Operation {
                 name: request.name(),
@@ -176,7 +150,6 @@ impl Mutation {
                 approval: Approval::Required,
                 nesting: Nesting::Compound,
                 edit: Edit::Additive,
-                feature: Some(AttachmentKind::TemporaryPlaces.feature()),
             },
             Self::Reassign { org, request } => Operation {
                 name: request.name(),
@@ -187,7 +160,6 @@ impl Mutation {
                 nesting: Nesting::Compound,
                 // Rights that someone else assigns in the meantime must not be carried along.
                 edit: Edit::Replacing,
-                feature: Some(Feature::v3("moving or copying rights", "assign them one by one")),
             },
             Self::Rule { org, request, .. } => rule(org, request),
             Self::Hours { org, request, .. } => hours(org, request),
@@ -199,7 +171,6 @@ impl Mutation {
                 approval: Approval::Required,
                 nesting: Nesting::Compound,
                 edit: request.change.verb().into(),
-                feature: Some(AttachmentKind::PlacedMemberships.feature()),
             },
             Self::MayAssign { org, request } => Operation {
                 name: "user-group may-assign",
@@ -209,21 +180,16 @@ impl Mutation {
                 approval: Approval::Required,
                 nesting: Nesting::Compound,
                 edit: request.verb.into(),
-                feature: Some(AttachmentKind::MayAssign.feature()),
             },
-            Self::Schedule { org, scheduled, .. } => {
-                let Operation { approval, feature, .. } = scheduled.mutation.operation();
-                Operation {
-                    name: "schedule",
-                    org: Some(org),
-                    sender: Sender::Administrator,
-                    urgency: Urgency::Growth,
-                    approval,
-                    nesting: Nesting::Proposal,
-                    edit: Edit::Exact,
-                    feature: Feature::newest([Feature::SCHEDULES].into_iter().chain(feature)),
-                }
-            }
+            Self::Schedule { org, scheduled, .. } => Operation {
+                name: "schedule",
+                org: Some(org),
+                sender: Sender::Administrator,
+                urgency: Urgency::Growth,
+                approval: scheduled.mutation.operation().approval,
+                nesting: Nesting::Proposal,
+                edit: Edit::Exact,
+            },
             Self::CancelSchedule { org, .. } => Operation {
                 sender: Sender::Administrator,
                 nesting: Nesting::Proposal,
@@ -234,7 +200,6 @@ impl Mutation {
             Self::Review { org, request } => review(org, request),
             Self::RecordReview { org, .. } => Operation {
                 urgency: Urgency::Growth,
-                feature: Some(Feature::v3("recording a review's rights", "close the review")),
                 ..schedule_step(EntryKind::ReviewRecord.name(), org)
             },
             Self::SetAuditRetention { .. } => retention("audit retention", Sender::Administrator),
@@ -335,18 +300,17 @@ fn rule<'a>(org: &'a OrgCode, request: &RuleCommand) -> Operation<'a> {
         approval: Approval::Required,
         nesting: Nesting::Compound,
         edit: Edit::Replacing,
-        feature: Some(Feature::RULES),
     };
-    // A deferred compound change applies a stored difference, whereas an intent is planned afresh.
-    let intent = Operation { nesting: Nesting::Schedule, edit: Edit::Exact, ..replacing };
 
     match request {
         RuleCommand::Set(_) | RuleCommand::Create(_) | RuleCommand::Edit(_) => replacing,
         RuleCommand::Remove => {
             Operation { urgency: Urgency::Urgent, edit: Edit::Exact, ..replacing }
         }
-        RuleCommand::Limit(_) => Operation { feature: Some(Feature::LOCAL_LIMITS), ..intent },
-        RuleCommand::Amend(_) => Operation { feature: Some(Feature::AMENDMENTS), ..intent },
+        // A deferred compound change applies a stored difference, whereas these are planned afresh.
+        RuleCommand::Limit(_) | RuleCommand::Amend(_) => {
+            Operation { nesting: Nesting::Schedule, edit: Edit::Exact, ..replacing }
+        }
     }
 }
 
@@ -367,7 +331,6 @@ fn hours<'a>(org: &'a OrgCode, request: &HoursCommand) -> Operation<'a> {
             HoursCommand::Set(_) => Edit::Replacing,
             HoursCommand::Remove { .. } => Edit::Exact,
         },
-        feature: Some(Feature::HOURS),
     }
 }
 
@@ -390,7 +353,6 @@ fn review<'a>(org: &'a OrgCode, request: &ReviewCommand) -> Operation<'a> {
         },
         nesting: Nesting::Proposal,
         edit: Edit::Exact,
-        feature: Some(Feature::REVIEWS),
     }
 }
 
@@ -405,7 +367,6 @@ fn retention(name: &'static str, sender: Sender) -> Operation<'static> {
         approval: Approval::Exempt,
         nesting: Nesting::Nothing,
         edit: Edit::Exact,
-        feature: Some(Feature::AUDIT_RETENTION),
     }
 }
 
@@ -419,19 +380,7 @@ fn schedule_step<'a>(name: &'static str, org: &'a OrgCode) -> Operation<'a> {
         approval: Approval::Exempt,
         nesting: Nesting::Nothing,
         edit: Edit::Exact,
-        feature: Some(Feature::SCHEDULES),
     }
-}
-
-fn feature_of(changes: &[Delta]) -> Option<Feature> {
-    Feature::newest(changes.iter().filter_map(Delta::object).filter_map(Stored::feature))
-}
-
-fn compound_feature(parts: &[Mutation], edits: &[AttachmentEdit]) -> Option<Feature> {
-    let of_parts = parts.iter().filter_map(|part| part.operation().feature);
-    let of_edits = edits.iter().map(AttachmentEdit::feature);
-    let own = Feature::v2("this combination of changes", "make them in separate requests");
-    Feature::newest(of_parts.chain(of_edits).chain([own]))
 }
 
 /// The name of the first part, or else of the first edit.

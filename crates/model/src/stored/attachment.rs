@@ -30,7 +30,7 @@ use crate::provider_session::ProviderSessions;
 use crate::sign_in::SignInRecord;
 use crate::stored::RecordId;
 use crate::temporary_places::TemporaryPlace;
-use crate::version::Feature;
+use crate::version::ClusterVersion;
 
 /// One kind of additional data about one object.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -281,14 +281,12 @@ impl AttachmentValue {
         }
     }
 
-    /// The feature that a cluster must support to store this value.
-    pub fn feature(&self) -> Feature {
+    /// The oldest cluster version that can store this value.
+    pub(super) fn min_version(&self) -> ClusterVersion {
         match self {
-            Self::ActionTable(table) if table.is_additive() => {
-                Feature::v3("an action table with conditions", "omit them")
-            }
-            Self::Intent(intent) if intent.rule.is_some() => Feature::LOCAL_LIMITS,
-            other => other.kind().feature(),
+            Self::ActionTable(table) if table.is_additive() => ClusterVersion::V3,
+            Self::Intent(intent) if intent.rule.is_some() => ClusterVersion::V5,
+            other => other.kind().min_version(),
         }
     }
 }
@@ -403,33 +401,28 @@ impl AttachmentKind {
         }
     }
 
-    /// The feature that a cluster must support to store this kind.
-    pub fn feature(self) -> Feature {
+    /// The oldest cluster version that can store this kind.
+    pub fn min_version(self) -> ClusterVersion {
         match self {
-            Self::ExternalId => Feature::v2("an external ID", "omit it"),
-            Self::ServiceAccount => Feature::v2("a service account", "omit it"),
-            Self::ActionTable => Feature::v2("an action table", "omit it"),
-            Self::SearchRight => Feature::v2("a search right", "omit it"),
-            Self::Directory | Self::Link => {
-                Feature::v2("a directory", "import the users from a file")
-            }
-            Self::IssuerOptions => Feature::v2("an issuer option", "omit it"),
-            Self::SignIn => Feature::v2("single sign-on", "use an invitation"),
-            Self::PermissionSets => Feature::v2("a user group with permission sets", "omit them"),
-            Self::Labels => Feature::v2("a label", "omit it"),
-            Self::Exclusions => Feature::v3("an exclusion", "omit it"),
-            Self::Modules => Feature::v3("a custom module", "omit it"),
-            Self::Follower => Feature::v3("a follower", "run a learner"),
-            Self::PlacedMemberships => Feature::v4("a membership at a place", "omit the place"),
-            Self::MayAssign => Feature::v4("a user group with `may-assign`", "omit it"),
-            Self::FollowerKey => Feature::v4("rotating a follower's key", "create a new follower"),
-            Self::Limits => Feature::LOCAL_LIMITS,
-            Self::TemporaryPlaces => {
-                Feature::v2("widening a user's places", "edit the user's places")
-            }
-            Self::Author | Self::Intent | Self::ProviderSessions => {
-                Feature::v3("this record", "omit it")
-            }
+            Self::ExternalId
+            | Self::ServiceAccount
+            | Self::ActionTable
+            | Self::SearchRight
+            | Self::Directory
+            | Self::Link
+            | Self::IssuerOptions
+            | Self::SignIn
+            | Self::PermissionSets
+            | Self::Labels
+            | Self::TemporaryPlaces => ClusterVersion::V2,
+            Self::Author
+            | Self::Intent
+            | Self::ProviderSessions
+            | Self::Exclusions
+            | Self::Modules
+            | Self::Follower => ClusterVersion::V3,
+            Self::PlacedMemberships | Self::MayAssign | Self::FollowerKey => ClusterVersion::V4,
+            Self::Limits => ClusterVersion::V5,
         }
     }
 }
@@ -487,13 +480,6 @@ impl AttachmentEdit {
             Self::Labels { .. } => AttachmentKind::Labels,
             Self::Exclusion { .. } => AttachmentKind::Exclusions,
             Self::Module { .. } => AttachmentKind::Modules,
-        }
-    }
-
-    pub fn feature(&self) -> Feature {
-        match self {
-            Self::Set { value, .. } => value.feature(),
-            other => other.kind().feature(),
         }
     }
 }

@@ -2,7 +2,7 @@
 //! has a cluster version.
 //!
 //! An older node would drop what it does not know, and compute another history hash. Whoever adds
-//! something here must therefore make [`Stored::feature`](super::Stored::feature) return the new
+//! something here must therefore make [`min_version`](super::Stored::min_version) return the new
 //! version for the objects that use it, and list the types that it contains.
 
 use crate::{

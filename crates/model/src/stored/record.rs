@@ -11,7 +11,6 @@ use crate::ids::{OrgCode, ReviewId, UserId};
 use crate::object::Meta;
 use crate::review::{Review, ReviewedUser};
 use crate::schedule::{Schedule, ScheduleId};
-use crate::version::Feature;
 
 /// One item of workflow data.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -54,14 +53,6 @@ impl RecordValue {
             Self::Schedule(schedule) => RecordId::Schedule(schedule.id),
             Self::Review(review) => RecordId::Review(review.id.clone()),
             Self::ReviewedUser(it) => RecordId::ReviewedUser(it.review.clone(), it.user.clone()),
-        }
-    }
-
-    /// The feature that a cluster must support to store this record.
-    pub fn feature(&self) -> Feature {
-        match self {
-            Self::Schedule(_) => Feature::SCHEDULES,
-            Self::Review(_) | Self::ReviewedUser(_) => Feature::REVIEWS,
         }
     }
 }

@@ -6,9 +6,7 @@ use bailiwick_fixtures::world::*;
 use bailiwick_policy::command::Verb;
 use bailiwick_policy::follower::Follower;
 use bailiwick_policy::model::access_rule::RuleTerms;
-use bailiwick_policy::report::projection::assemble;
 use bailiwick_policy::state::State;
-use bailiwick_policy::version::ClusterVersion;
 
 use crate::followers::{copy_of, parts};
 
@@ -70,18 +68,6 @@ fn a_future_loan_starts_and_ends_in_an_old_copy() {
         shop.allows("lee refund/issue store:york")
     });
     assert_eq!(permits, [false, true, false]);
-}
-
-#[test]
-fn a_copy_for_an_older_follower_denies_what_only_rules_grant() {
-    let mut world = chain();
-    world.ok(rule("till", "Cashiers", "refund/issue", &[]));
-
-    let mut sent = parts(&world.state, &york());
-    assert_eq!(sent.each_mut().map(|part| part.limit_to(ClusterVersion::V3)), [false, true]);
-    let shop = deciding_from(assemble(sent.each_ref(), world.state.revision, world.state.clock));
-    assert!(world.allows("kim refund/issue store:york"));
-    assert!(!shop.allows("kim refund/issue store:york"));
 }
 
 #[test]

@@ -12,13 +12,6 @@ use super::convert::Difference;
 use super::parts::{Document, IssuerOptionsPart, OrgPart, PolicyFile};
 use super::{BadDocument, bad};
 
-impl PolicyFile {
-    /// Whether the file lists issuers.
-    pub fn lists_issuers(&self) -> bool {
-        self.org.iter().flatten().any(|org| org.issuers.is_some())
-    }
-}
-
 /// The options to export. Email verification is always stated, so that an issuer behaves the same
 /// in an organisation where it is new.
 pub(super) fn options_parts(org: &OrgState) -> BTreeMap<IssuerId, IssuerOptionsPart> {
