@@ -1,7 +1,5 @@
 //! Runs whole transcripts. `shell` describes their steps.
 
-use bailiwick_policy::version::ClusterVersion;
-
 use super::proxy::{Proxy, Writes};
 use super::shell::{Detail, Shell};
 use super::{Programs, Release, Sandbox, Transcript};
@@ -11,16 +9,7 @@ pub const COMMANDS: &str = "commands.txt";
 
 /// Runs the release's `commands.txt` on a new cluster.
 pub async fn observe(release: &Release, programs: &Programs) -> Transcript {
-    observe_at(release, programs, programs.cluster_version().await).await
-}
-
-/// Like [`observe`], on a cluster that has not been upgraded beyond `version`.
-pub async fn observe_at(
-    release: &Release,
-    programs: &Programs,
-    version: ClusterVersion,
-) -> Transcript {
-    let sandbox = Sandbox::at_version(release, programs, 1, version).await;
+    let sandbox = Sandbox::new(release, programs, 1).await;
     let _node = sandbox.start(&[]).await;
     run(&sandbox, COMMANDS, Detail::Shape).await
 }

@@ -5,7 +5,8 @@ use std::cell::{Cell, RefCell};
 
 use bailiwick_client::{Change, Client, WriteOutcome};
 use bailiwick_policy::stored::Stored;
-use bailiwick_rpc::api::{At, NodeStatus};
+use bailiwick_policy::version::ClusterVersion;
+use bailiwick_rpc::api::{At, AuditFeedRequest, FeedEntry, FeedStart, NodeStatus};
 use bailiwick_storage::{FaultKind, IdentityExpectation, Storage};
 use futures::future::join_all;
 use serde::{Deserialize, Serialize};
@@ -23,9 +24,9 @@ pub const KILLED: &str = "killed.tar.gz";
 /// The archive of a backup with the content of [`STOPPED`].
 pub const BACKUP: &str = "backup.tar.gz";
 
-/// The transcript that leaves proposals and schedules pending in all three, if the release has it.
+/// The transcript that leaves proposals and schedules pending in all three.
 pub(super) const PENDING: &str = "pending.txt";
-/// The transcript that approves or cancels what [`PENDING`] has left.
+/// The transcript that approves or cancels what [`PENDING`] has left, if the release has it.
 pub(super) const RESOLVE: &str = "resolve.txt";
 /// The Unix time at which [`PENDING`] is recorded: 2090-01-01. A proposal lasts at most 30 days, so
 /// only one that was made in the far future stays pending.
@@ -74,20 +75,17 @@ impl From<NodeStatus> for Digest {
 /// Records `commands.txt`, and the data that it leaves.
 pub async fn record(release: &Release, programs: &Programs) {
     let mut sandbox = Sandbox::new(release, programs, 1).await;
-    let mut node = sandbox.start(&[]).await;
+    let node = sandbox.start(&[]).await;
     commands::run(&sandbox, COMMANDS, Detail::Shape).await.write(&release.directory);
-    if release.has(PENDING) {
-        node.stop().await;
-        record_pending(&mut sandbox).await;
-        node = sandbox.start(&[]).await;
-    }
+    node.stop().await;
+    record_pending(&mut sandbox).await;
+
+    let mut node = sandbox.start(&[]).await;
     create_load_org(&sandbox.client()).await;
     commands::run(&sandbox, QUERIES, Detail::Values).await.write(&release.directory);
-    if !release.is_first() {
-        let backup = format!("bailiwick cluster backup {BACKUP_FILE}");
-        assert_eq!(Shell::new(&sandbox, Detail::Shape).run(&backup).await["exit"], 0);
-        sandbox.pack(BACKUP, BACKUP_FILE).await;
-    }
+    let backup = format!("bailiwick cluster backup {BACKUP_FILE}");
+    assert_eq!(Shell::new(&sandbox, Detail::Shape).run(&backup).await["exit"], 0);
+    sandbox.pack(BACKUP, BACKUP_FILE).await;
     let stopped = sandbox.ready(&mut node).await.into();
     node.stop().await;
     sandbox.pack(STOPPED, DATA).await;
@@ -107,11 +105,9 @@ pub async fn record(release: &Release, programs: &Programs) {
     std::fs::write(release.directory.join(EXPECTED), expected.expect("JSON") + "\n")
         .expect("the file is written");
 
-    if release.has(RESOLVE) {
-        let sandbox = Sandbox::new(release, programs, 1).await;
-        let _node = start_from(&sandbox, STOPPED).await;
-        commands::run(&sandbox, RESOLVE, Detail::Shape).await.write(&release.directory);
-    }
+    let sandbox = Sandbox::new(release, programs, 1).await;
+    let _node = start_from(&sandbox, STOPPED).await;
+    commands::run(&sandbox, RESOLVE, Detail::Shape).await.write(&release.directory);
 }
 
 /// Records [`PENDING`] in the far future. The replicated clock stays in the present, because it
@@ -127,18 +123,67 @@ async fn record_pending(sandbox: &mut Sandbox) {
     sandbox.set_clock(None).await;
 }
 
-/// Extracts an archived data directory, and starts a node on it.
+/// Extracts an archived data directory, starts a node on it, and waits until the node has raised
+/// the cluster version.
 pub async fn start_from(sandbox: &Sandbox, archive: &str) -> Node {
     sandbox.unpack(archive).await;
     // The first release doesn't record where its directory is, and has no such flag.
-    sandbox.start(if sandbox.release.is_first() { &[] } else { &["--moved"] }).await
+    let node = sandbox.start(if sandbox.release.is_first() { &[] } else { &["--moved"] }).await;
+    wait_for_raise(sandbox).await;
+    node
+}
+
+async fn wait_for_raise(sandbox: &Sandbox) {
+    let client = sandbox.client();
+    until("the cluster version is raised", BOUND, async || {
+        let report = client.version_report().await.map_err(|error| error.to_string())?;
+        match report.cluster_version() {
+            Some(version) if version >= ClusterVersion::V5 => Ok(()),
+            other => Err(format!("{other:?}")),
+        }
+    })
+    .await;
+}
+
+/// Asserts that a node has the recorded content, and the recorded history up to its revision. Only
+/// the raise of the cluster version may follow.
+async fn assert_recorded(sandbox: &Sandbox, node: &mut Node, recorded: &Digest) {
+    let found = Digest::from(sandbox.ready(node).await);
+    assert_eq!(found.content_hash, recorded.content_hash);
+
+    let later = assert_history(sandbox, recorded).await;
+    assert!(later.is_empty() || later == ["cluster upgrade to version 5"], "{later:?}");
+}
+
+/// Asserts that the history has the recorded hash at the recorded revision. Returns the commands of
+/// the later entries.
+async fn assert_history(sandbox: &Sandbox, recorded: &Digest) -> Vec<String> {
+    let feed = audit_feed(&sandbox.client()).await;
+    let mut from_recorded = feed.iter().skip_while(|it| it.entry.revision.0 < recorded.revision);
+    let last = from_recorded.next().expect("the last recorded entry");
+    assert_eq!(last.hash.as_ref(), Some(&recorded.history_hash));
+
+    from_recorded.map(|it| it.entry.command.to_string()).collect()
+}
+
+async fn audit_feed(client: &Client) -> Vec<FeedEntry> {
+    let mut entries = Vec::new();
+    let mut request = AuditFeedRequest::default();
+    loop {
+        let page = client.call(request.clone()).await.expect("a page of the feed");
+        entries.extend(page.entries);
+        if !page.has_more {
+            return entries;
+        }
+        request.start = FeedStart::After(page.next.expect("the next page"));
+    }
 }
 
 /// Asserts that a node finds the recorded content and history in the cleanly stopped directory.
 pub async fn check_stopped(release: &Release, programs: &Programs) {
     let sandbox = Sandbox::new(release, programs, 1).await;
     let mut node = start_from(&sandbox, STOPPED).await;
-    assert_eq!(Digest::from(sandbox.ready(&mut node).await), expected(release).stopped);
+    assert_recorded(&sandbox, &mut node, &expected(release).stopped).await;
     check_serves(&sandbox, node).await;
 }
 
@@ -146,13 +191,17 @@ pub async fn check_stopped(release: &Release, programs: &Programs) {
 pub async fn check_killed(release: &Release, programs: &Programs) {
     assert!(has_unapplied_entries(release, programs, KILLED).await, "nothing needs recovery");
     let sandbox = Sandbox::new(release, programs, 1).await;
-    let node = start_from(&sandbox, KILLED).await;
-    check_recovered(&sandbox, node).await;
+    let mut node = start_from(&sandbox, KILLED).await;
+
+    let expected = expected(release);
+    assert_recorded(&sandbox, &mut node, &expected.killed).await;
+    assert_stores_exist(&sandbox.client(), &expected.acknowledged).await;
+    check_serves(&sandbox, node).await;
 }
 
 /// Asserts that a node refuses the killed directory of the first release, and that its error starts
-/// with the migration steps. Returns the sandbox with the directory.
-pub async fn check_killed_is_refused(release: &Release, programs: &Programs) -> Sandbox {
+/// with the migration steps.
+pub async fn check_killed_is_refused(release: &Release, programs: &Programs) {
     let sandbox = Sandbox::new(release, programs, 1).await;
     sandbox.unpack(KILLED).await;
     let mut node = sandbox.spawn(&programs.node, 1, &[]);
@@ -162,16 +211,17 @@ pub async fn check_killed_is_refused(release: &Release, programs: &Programs) -> 
     let steps = "upgrade in two steps: 1. start all nodes with the previous version and stop them \
                  cleanly; 2. start all nodes with this version";
     assert!(error.starts_with(&format!("bailiwick-node: {steps}")), "{log}");
-    sandbox
 }
 
-/// Follows the migration steps for a refused directory, and asserts that nothing was lost.
-pub async fn check_migration(release: &Release, old: &Programs, new: &Programs) {
-    let sandbox = check_killed_is_refused(release, new).await;
-    let mut node = sandbox.spawn(&old.node, 1, &[]);
-    sandbox.ready(&mut node).await;
-    node.stop().await;
-    check_recovered(&sandbox, sandbox.start(&[]).await).await;
+/// Asserts that a node whose state is missing replays its whole log to the recorded history.
+pub(super) async fn check_replay(release: &Release, programs: &Programs) {
+    let sandbox = Sandbox::new(release, programs, 1).await;
+    sandbox.unpack(STOPPED).await;
+    std::fs::remove_dir_all(sandbox.path(DATA).join("state")).expect("the state is removed");
+
+    let _node = sandbox.start(&["--moved"]).await;
+    wait_for_raise(&sandbox).await;
+    assert_history(&sandbox, &expected(release).stopped).await;
 }
 
 /// Asserts that the backup is restored with the recorded content.
@@ -192,8 +242,7 @@ pub async fn check_backup(release: &Release, programs: &Programs) {
     check_serves(&sandbox, node).await;
 }
 
-/// Asserts that a removed user and a suspended one are erased from the release's data, once the
-/// cluster version is raised.
+/// Asserts that a removed user and a suspended one are erased from the release's data.
 pub async fn check_erasure(release: &Release, programs: &Programs) {
     let sandbox = Sandbox::new(release, programs, 1).await;
     let node = start_from(&sandbox, STOPPED).await;
@@ -204,29 +253,20 @@ pub async fn check_erasure(release: &Release, programs: &Programs) {
         ["Eve Example", "user:eve", "Bob Example", "bob@harbour.example", "+44 1632 960000"]
             .map(|personal| text.contains(personal))
     };
-    for (command, exit) in [
-        ("cluster backup before", 0),
-        ("user erase eve --yes", 1),
-        ("cluster upgrade --yes", 0),
-        ("user erase eve --yes", 0),
-        ("suspend user bob", 0),
-        ("user erase bob --yes", 0),
-        ("audit verify", 0),
-        ("cluster backup after", 0),
+    for command in [
+        "cluster backup before",
+        "user erase eve --yes",
+        "user suspend bob",
+        "user erase bob --yes",
+        "audit verify",
+        "cluster backup after",
     ] {
-        assert_eq!(shell.run(&format!("bailiwick {command}")).await["exit"], exit, "{command}");
+        assert_eq!(shell.run(&format!("bailiwick {command}")).await["exit"], 0, "{command}");
     }
     assert_eq!((found("before"), found("after")), ([true; 5], [false; 5]));
     node.stop().await;
     sandbox.run_node_command(&["audit", "verify", "--data", DATA]).await;
     sandbox.run_node_command(&["backup", "verify", "after"]).await;
-}
-
-async fn check_recovered(sandbox: &Sandbox, mut node: Node) {
-    let expected = expected(&sandbox.release);
-    assert_eq!(Digest::from(sandbox.ready(&mut node).await), expected.killed);
-    assert_stores_exist(&sandbox.client(), &expected.acknowledged).await;
-    check_serves(sandbox, node).await;
 }
 
 /// Asserts that a node answers the recorded queries, resolves what is pending, takes a write, and

@@ -35,7 +35,7 @@ pub const FOLLOWER: &str = "follower.txt";
 const POLLS: &str = "polls.txt";
 /// The transcript that blocks users at the follower, if the release has blocks.
 const BLOCKS: &str = "blocks.txt";
-/// The transcript of what the cluster reports after [`POLLS`], if the release has it.
+/// The transcript of what the cluster reports after [`POLLS`].
 const FLEET: &str = "fleet.txt";
 /// The archive of the follower's data directory, with its blocks, and uses that it has not reported.
 const COPY: &str = "copy.tar.gz";
@@ -51,7 +51,7 @@ pub async fn record(release: &Release, programs: &Programs) {
     let upstream = &shop.addresses[0].peer;
 
     let (follower, mut steps) = tokio::join!(start(&shop, upstream), relay(&cluster, upstream, 1));
-    record_if_present(&shop, BLOCKS).await;
+    record_transcript(&shop, BLOCKS).await;
     commands::run(&shop, FOLLOWER, Detail::Shape).await;
     follower.stop().await;
     shop.pack(COPY, "copy").await;
@@ -60,7 +60,7 @@ pub async fn record(release: &Release, programs: &Programs) {
     commands::run(&shop, FOLLOWER, Detail::Shape).await.write(&release.directory);
     steps.extend(relay(&cluster, upstream, 2).await);
     Transcript { name: POLLS.to_owned(), steps }.write(&release.directory);
-    record_if_present(&cluster, FLEET).await;
+    record_transcript(&cluster, FLEET).await;
 }
 
 /// Asserts that a follower without a cluster answers from the release's copy as recorded.
@@ -112,8 +112,8 @@ pub async fn check_live(release: &Release, node: &Programs, follower: &Programs)
     let mut shell = Shell::new(&cluster, Detail::Shape);
     for command in [
         // The follower reports after it has received a change.
-        "suspend till north-7/t1",
-        "denies until:/rows/0/observed=false",
+        "till suspend north-7/t1",
+        "audit denies until:/rows/0/observed=false",
         "follower revoke north --yes",
     ] {
         assert_eq!(shell.run(&format!("bailiwick {command}")).await["exit"], 0, "{command}");
@@ -121,10 +121,8 @@ pub async fn check_live(release: &Release, node: &Programs, follower: &Programs)
     wait_for_readiness(&shop, &follower, 503).await;
 }
 
-async fn record_if_present(sandbox: &Sandbox, transcript: &str) {
-    if sandbox.release.has(transcript) {
-        commands::run(sandbox, transcript, Detail::Shape).await.write(&sandbox.release.directory);
-    }
+async fn record_transcript(sandbox: &Sandbox, transcript: &str) {
+    commands::run(sandbox, transcript, Detail::Shape).await.write(&sandbox.release.directory);
 }
 
 async fn check_if_present(sandbox: &Sandbox, transcript: &str) {
@@ -134,7 +132,7 @@ async fn check_if_present(sandbox: &Sandbox, transcript: &str) {
 }
 
 /// Prepares a sandbox with the cluster's tokens and CA.
-pub(super) async fn create_shop(cluster: &Sandbox, programs: &Programs) -> Sandbox {
+async fn create_shop(cluster: &Sandbox, programs: &Programs) -> Sandbox {
     let shop = Sandbox::new(&cluster.release, programs, 1).await;
     super::copy_directory(&cluster.path("secrets"), &shop.path("secrets"));
     fs::copy(cluster.path("certs/ca.pem"), shop.path(CA)).expect("a copy");
@@ -142,7 +140,7 @@ pub(super) async fn create_shop(cluster: &Sandbox, programs: &Programs) -> Sandb
 }
 
 /// Starts a follower, and waits until it has a copy.
-pub(super) async fn start(shop: &Sandbox, upstream: &str) -> Node {
+async fn start(shop: &Sandbox, upstream: &str) -> Node {
     let config = read(&shop.release.directory.join(CONFIG))
         .replace("$UPSTREAM", upstream)
         .replace("$WEB", &shop.addresses[0].web)
@@ -225,7 +223,7 @@ async fn relay(cluster: &Sandbox, address: &str, count: usize) -> Vec<Step> {
 }
 
 /// Sends a request to the cluster as the follower, and asserts that it succeeds.
-pub(super) async fn post(cluster: &Sandbox, path: &str, body: Bytes) -> Bytes {
+async fn post(cluster: &Sandbox, path: &str, body: Bytes) -> Bytes {
     let bearer = format!("Bearer {}", read(&cluster.path("secrets/follower.token")).trim());
     let headers = [("authorization", bearer.as_str()), ("content-type", "application/msgpack")];
     let web = Web::new(&cluster.addresses[0].web, Some(&cluster.path("certs/ca.pem")));

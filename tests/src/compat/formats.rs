@@ -1,22 +1,31 @@
-//! Data fixtures of the cluster versions that no release has yet, in `tests/formats/`. They hold
-//! what the commands of the newest release, and then those in `tests/formats/additions/`, leave in a
-//! new cluster of that version.
+//! The data fixtures in `tests/formats/`: a whole log of cluster version 1, and the data of the
+//! cluster versions that no release has yet. The latter hold what the commands of the newest release,
+//! and then those in `tests/formats/additions/`, leave in a new cluster of that version.
+
+use std::path::{Path, PathBuf};
 
 use bailiwick_policy::stored::Stored;
 use bailiwick_policy::version::{ClusterVersion, VersionRange};
 
 use super::{NEWEST_RELEASE, Programs, Release, Transcript, copy_directory, data, read};
 
+/// Asserts that a log of cluster version 1 replays to its recorded history. 9dcfe096 wrote the log
+/// while it ran its `commands.txt`, so it has rejected commands too.
+pub async fn check_version_1_log(programs: &Programs) {
+    let scratch = tempfile::tempdir().expect("a temporary directory");
+    let release = copy_of_newest_release(scratch.path());
+    copy_directory(&fixtures(ClusterVersion::V1), scratch.path());
+    data::check_replay(&release, programs).await;
+}
+
 /// Asserts that a stopped directory, a killed one and a backup of this version open whole, and
 /// returns their objects. With `GOLDEN_ADD=1`, records the fixtures of the newest version if they
 /// are missing.
 pub async fn check(version: ClusterVersion, programs: &Programs) -> Vec<Stored> {
     let scratch = tempfile::tempdir().expect("a temporary directory");
-    let base = Release::new(NEWEST_RELEASE);
-    copy_directory(&base.directory, scratch.path());
-    let release = Release { directory: scratch.path().to_owned(), ..base };
+    let release = copy_of_newest_release(scratch.path());
 
-    let fixtures = crate::tidy::root().join(format!("tests/formats/cluster-version-{version}"));
+    let fixtures = fixtures(version);
     if !fixtures.exists() {
         assert!(
             version == VersionRange::SUPPORTED.max && std::env::var_os("GOLDEN_ADD").is_some(),
@@ -34,6 +43,16 @@ pub async fn check(version: ClusterVersion, programs: &Programs) -> Vec<Stored> 
     data::check_killed(&release, programs).await;
     data::check_backup(&release, programs).await;
     data::objects(&release, programs).await
+}
+
+fn copy_of_newest_release(directory: &Path) -> Release {
+    let release = Release::new(NEWEST_RELEASE);
+    copy_directory(&release.directory, directory);
+    Release { directory: directory.to_owned(), ..release }
+}
+
+fn fixtures(version: ClusterVersion) -> PathBuf {
+    crate::tidy::root().join(format!("tests/formats/cluster-version-{version}"))
 }
 
 /// Appends the additions to the release's transcripts, and records them. Each must succeed.

@@ -34,12 +34,7 @@ pub async fn check_commands(release: &Release, old: &Programs, new: &Programs) {
         let mut upgraded = sandbox.spawn(&new.node, upgraded, &[]);
         sandbox.ready(&mut upgraded).await;
 
-        if version == ClusterVersion::V1 {
-            transfer_leadership(&sandbox.client(), LEADER).await;
-            commands::run(&sandbox, COMMANDS, Detail::Shape).await;
-        } else {
-            run_every_transcript(&sandbox, version).await;
-        }
+        run_every_transcript(&sandbox, version).await;
         let revision = assert_equal(&sandbox.client(), &[1, 2, 3]).await;
         assert!(revision > 10, "the commands made only {revision} revisions");
 

@@ -8,7 +8,7 @@
 //! - `shell` runs steps, and `sign_in` is the identity provider of those for single sign-on.
 //! - `sandbox` is a temporary directory with certificates, configuration files and nodes.
 //! - `commands`, `options`, `requests`, `http`, `data` and `follower` check one interface each.
-//! - `formats` opens the data of each unreleased cluster version.
+//! - `formats` opens the data of each unreleased cluster version, and replays a log of version 1.
 //! - `proxy` records the RPC traffic between a client and a node.
 //! - `mixed` runs every command on a cluster of old and new nodes.
 
@@ -17,9 +17,7 @@ pub mod data;
 pub mod follower;
 pub mod formats;
 pub mod http;
-pub mod local_limits;
 pub mod mixed;
-pub mod newer_objects;
 pub mod options;
 mod proxy;
 pub mod requests;
@@ -36,8 +34,9 @@ pub use transcript::{Step, Transcript};
 
 /// The first release. Its nodes apply log entries by other rules than all later ones.
 pub const FIRST_RELEASE: &str = "a176cde";
-/// The newest release. Its fixtures use every feature of its cluster version.
-pub const NEWEST_RELEASE: &str = "6c001bde";
+/// The newest release. Its fixtures use every feature of its cluster version. It alone has
+/// recordings of its interfaces; the other releases have only their data.
+pub const NEWEST_RELEASE: &str = "9dcfe096";
 
 /// The fixtures of one release.
 #[derive(Clone, Debug)]
@@ -65,8 +64,8 @@ impl Release {
         releases
     }
 
-    /// Returns whether this is [`FIRST_RELEASE`], which has no HTTP listener and no backups, and
-    /// whose log entries today's nodes can't apply.
+    /// Returns whether this is [`FIRST_RELEASE`], which has no backups, and whose log entries
+    /// today's nodes can't apply.
     pub fn is_first(&self) -> bool {
         self.commit == FIRST_RELEASE
     }

@@ -1,7 +1,7 @@
 //! The subcommands, flags and environment variables of both programs.
 //!
 //! A release is recorded from its `--help`. Today's programs are read from their clap definitions,
-//! because a deprecated flag still works when the help hides it.
+//! because a short help omits the common flags and the aliases.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -14,9 +14,6 @@ use super::{Release, Sandbox, Step, Transcript};
 
 const OPTIONS: &str = "options.txt";
 
-/// Subcommands that take the other subcommands as their arguments.
-const WRAPPERS: [&str; 3] = ["preview", "propose", "schedule"];
-
 /// Records every subcommand of the sandbox's programs.
 pub async fn record(sandbox: &Sandbox) -> Transcript {
     let programs = &sandbox.programs;
@@ -26,10 +23,8 @@ pub async fn record(sandbox: &Sandbox) -> Transcript {
         let mut pending = vec![Vec::new()];
         while let Some(path) = pending.pop() {
             let facts = parse_help(&help(sandbox, program, &path).await);
-            if !path.iter().any(|word| WRAPPERS.contains(&word.as_str())) {
-                let names = facts.iter().rev().filter_map(|fact| fact.strip_prefix("command "));
-                pending.extend(names.map(|name| [&path[..], &[name.to_owned()]].concat()));
-            }
+            let names = facts.iter().rev().filter_map(|fact| fact.strip_prefix("command "));
+            pending.extend(names.map(|name| [&path[..], &[name.to_owned()]].concat()));
             commands.push((path, facts));
         }
         // Flags that every subcommand has are recorded once.

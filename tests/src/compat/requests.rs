@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use bailiwick_client::new_request_id;
+use bailiwick_client::{Client, new_request_id};
 use bailiwick_policy::ids::Revision;
 use bailiwick_rpc::api::{
     AbilitiesRequest, AssumedCheck, AssumedChecksRequest, At, AuditQuery, CheckManyRequest,
@@ -26,16 +26,8 @@ use crate::harness::BOUND;
 /// The transcript. The result of a step lists its calls.
 pub const REQUESTS: &str = "requests.txt";
 
-/// The step for the methods that only the client library calls.
+/// The step for the reads that no recorded command sends.
 const LIBRARY: &str = "library";
-/// The same for the reports, from release e555e51f on.
-const LIBRARY_REPORTS: &str = "library reports";
-/// The step for the reads of the service `Calls` that only the console sends.
-const LIBRARY_CALLS: &str = "library calls";
-/// The step for the other reads that no recorded command sends, from release c19fc48d on.
-const LIBRARY_REMAINING: &str = "library remaining";
-/// The step for the read `offline_access`, which only the console sends, from release 6c001bde on.
-const LIBRARY_OFFLINE_ACCESS: &str = "library offline access";
 
 /// The first byte of a compressed reply.
 const COMPRESSED: u8 = 0xc1;
@@ -57,10 +49,6 @@ pub async fn record(release: &Release, programs: &Programs) -> Transcript {
     for step in &mut transcript.steps {
         match step.input.as_str() {
             LIBRARY => call_library(&sandbox, &proxy.address).await,
-            LIBRARY_REPORTS => call_library_reports(&sandbox, &proxy.address).await,
-            LIBRARY_CALLS => call_library_reads(&sandbox, &proxy.address).await,
-            LIBRARY_REMAINING => call_library_remaining(&sandbox, &proxy.address).await,
-            LIBRARY_OFFLINE_ACCESS => call_library_offline_access(&sandbox, &proxy.address).await,
             input => _ = shell.run(input).await,
         }
         let mut calls: Vec<Value> = proxy.take().iter().flat_map(calls).collect();
@@ -102,6 +90,12 @@ pub async fn replay(release: &Release, programs: &Programs) -> Transcript {
 
 async fn call_library(sandbox: &Sandbox, address: &str) {
     let client = sandbox.client_of(vec![address.to_owned()]);
+    call_checks(&client).await;
+    call_reports(&client).await;
+    call_cluster_reads(&client).await;
+}
+
+async fn call_checks(client: &Client) {
     let check = |method: &str| ("till:north-7/t1".into(), method.into(), "/v2/customers/42".into());
     let request = CheckManyRequest {
         org: Some("harbour".to_owned()),
@@ -109,44 +103,6 @@ async fn call_library(sandbox: &Sandbox, address: &str) {
         ..CheckManyRequest::default()
     };
     client.check_many(request).await.expect("decisions");
-    client.node_status(0, true).await.expect("a status");
-}
-
-async fn call_library_reports(sandbox: &Sandbox, address: &str) {
-    let client = sandbox.client_of(vec![address.to_owned()]);
-    let org = || Some("harbour".parse().expect("a code"));
-    client.abilities(AbilitiesRequest {}).await.expect("abilities");
-    for part in [OverviewPart::Summary, OverviewPart::Traffic] {
-        let request = OverviewRequest { org: org(), part, ..OverviewRequest::default() };
-        client.overview(request).await.expect("an overview");
-    }
-    let subject = "user:bob".to_owned();
-    let request = RightsRequest { org: org(), subject, ..RightsRequest::default() };
-    client.rights(request).await.expect("rights");
-    client.member(MemberRef::Id(1)).await.expect("a member");
-    client.audit(AuditQuery { org: org(), ..AuditQuery::default() }).await.expect("entries");
-    client.denies(DeniesRequest { org: org(), ..DeniesRequest::default() }).await.expect("rows");
-    let (action, resource) = ("GET".to_owned(), "/v2/customers/42".to_owned());
-    let request = WhoCanRequest { org: org(), action, resource, ..WhoCanRequest::default() };
-    client.who_can(request).await.expect("subjects");
-}
-
-async fn call_library_reads(sandbox: &Sandbox, address: &str) {
-    let client = sandbox.client_of(vec![address.to_owned()]);
-    let org = Some("harbour".parse().expect("a code"));
-    client.call(SummariesRequest::new(org, vec![Revision(60)])).await.expect("summaries");
-}
-
-async fn call_library_remaining(sandbox: &Sandbox, address: &str) {
-    let client = sandbox.client_of(vec![address.to_owned()]);
-    let org = || Some("harbour".parse().expect("a code"));
-    client.call(HistoryStartRequest::new()).await.expect("the start of the history");
-
-    let request = OverviewRequest { org: org(), ..OverviewRequest::default() };
-    client.call(InUse(request)).await.expect("an overview");
-
-    let request = SchedulesRequest { org: org(), id: None, at: At::default() };
-    client.call(request).await.expect("schedules");
 
     let check = AssumedCheck {
         subject: "till:north-7/t1".to_owned(),
@@ -162,11 +118,38 @@ async fn call_library_remaining(sandbox: &Sandbox, address: &str) {
     client.check_assuming(request).await.expect("decisions");
 }
 
-async fn call_library_offline_access(sandbox: &Sandbox, address: &str) {
-    let client = sandbox.client_of(vec![address.to_owned()]);
-    let org = Some("harbour".parse().expect("a code"));
+async fn call_reports(client: &Client) {
+    let org = || Some("harbour".parse().expect("a code"));
+    client.abilities(AbilitiesRequest {}).await.expect("abilities");
+    for part in [OverviewPart::Summary, OverviewPart::Traffic] {
+        let request = OverviewRequest { org: org(), part, ..OverviewRequest::default() };
+        client.overview(request.clone()).await.expect("an overview");
+        client.call(InUse(request)).await.expect("an overview");
+    }
+
+    let subject = "user:bob".to_owned();
+    let request = RightsRequest { org: org(), subject, ..RightsRequest::default() };
+    client.rights(request).await.expect("rights");
+
+    let (action, resource) = ("GET".to_owned(), "/v2/customers/42".to_owned());
+    let request = WhoCanRequest { org: org(), action, resource, ..WhoCanRequest::default() };
+    client.who_can(request).await.expect("subjects");
+
+    client.audit(AuditQuery { org: org(), ..AuditQuery::default() }).await.expect("entries");
+    client.denies(DeniesRequest { org: org(), ..DeniesRequest::default() }).await.expect("rows");
+    client.call(SummariesRequest::new(org(), vec![Revision(60)])).await.expect("summaries");
+
+    let request = SchedulesRequest { org: org(), id: None, at: At::default() };
+    client.call(request).await.expect("schedules");
+
     let user = "pat".parse().expect("an ID");
-    client.call(OfflineAccessRequest::new(org, user)).await.expect("followers");
+    client.call(OfflineAccessRequest::new(org(), user)).await.expect("followers");
+}
+
+async fn call_cluster_reads(client: &Client) {
+    client.node_status(0, true).await.expect("a status");
+    client.member(MemberRef::Id(1)).await.expect("a member");
+    client.call(HistoryStartRequest::new()).await.expect("the start of the history");
 }
 
 /// Pairs the requests of a connection with their replies.

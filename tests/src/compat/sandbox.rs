@@ -19,12 +19,12 @@ use tempfile::TempDir;
 use tokio::process::{Child, Command};
 use tokio::time::timeout;
 
-use super::{Release, read};
+use super::{Release, copy_directory, read};
 use crate::harness::{BOUND, Clock, ports, process, until};
 
 /// The token of the operator that the first step of `commands.txt` creates.
 const OPERATOR_TOKEN: &str = "secrets/operator.token";
-/// The certificate that is valid for every node. Older releases cannot create it.
+/// The certificate that is valid for every node.
 const SHARED_CERTIFICATE: &str = "certs/node.pem";
 
 /// The two programs under test. They may be of different versions.
@@ -45,10 +45,9 @@ impl Programs {
     pub async fn cluster_version(&self) -> ClusterVersion {
         let printed = output(Command::new(&self.node).arg("--version").kill_on_drop(true)).await;
         let text = String::from_utf8_lossy(&printed.stdout);
-        // Releases that predate cluster versions print no range.
         let range = text.lines().find_map(|line| line.strip_prefix("cluster versions: "));
-        let newest = range.and_then(|range| range.rsplit(' ').next());
-        newest.map_or(ClusterVersion::V1, |text| ClusterVersion(text.parse().expect("a version")))
+        let newest = range.and_then(|range| range.rsplit(' ').next()).expect("cluster versions");
+        ClusterVersion(newest.parse().expect("a version"))
     }
 }
 
@@ -106,9 +105,8 @@ impl Sandbox {
         for directory in ["secrets", "exported", ".config/bailiwick"] {
             fs::create_dir_all(sandbox.path(directory)).expect("a directory");
         }
-        for entry in fs::read_dir(release.directory.join("files")).expect("the input files") {
-            let entry = entry.expect("an input file");
-            fs::copy(entry.path(), sandbox.path(entry.file_name())).expect("a copy");
+        if release.has("files") {
+            copy_directory(&release.directory.join("files"), sandbox.directory.path());
         }
 
         sandbox.create_certificates().await;

@@ -15,7 +15,6 @@
 //! |---|---|
 //! | `$ID` | `--request-id` with a new id; the bits that the command derives are recorded |
 //! | `$REVISION`, `$RECEIPT` | The revision and receipt of the last committed change |
-//! | `$PROPOSAL` | The id of the last proposal |
 //! | `$DIGEST` | The digest of the last preview |
 //! | `$CLIENT`, `$WEB` | The addresses of the first node |
 //! | `$MUTE` | The address of a node that never answers a write |
@@ -122,7 +121,7 @@ impl<'a> Shell<'a> {
         if let Some(id) = id.filter(|_| input.contains("$ID")) {
             result["id"] = format!("{:08x}", id.0 ^ base.0).into();
         }
-        for (name, pointer) in implied_saves(&words, &output).into_iter().chain(saves) {
+        for (name, pointer) in implied_saves(&output).into_iter().chain(saves) {
             if let Some(text) = text_at(&output, pointer) {
                 self.set(name, &text);
             }
@@ -233,13 +232,10 @@ fn take_pairs<'a>(words: &mut Vec<&'a str>, prefix: &str) -> Vec<(&'a str, &'a s
 }
 
 /// Lists the variables that a step sets without a `save:`, with their pointers.
-fn implied_saves(words: &[&str], output: &Value) -> Vec<(&'static str, &'static str)> {
+fn implied_saves(output: &Value) -> Vec<(&'static str, &'static str)> {
     let mut saves = vec![("DIGEST", "/digest")];
     if output["outcome"] == "committed" {
         saves.extend([("REVISION", "/revision"), ("RECEIPT", "/receipt")]);
-        if words.contains(&"propose") {
-            saves.push(("PROPOSAL", "/request_id"));
-        }
     }
     saves
 }

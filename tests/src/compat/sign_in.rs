@@ -2,7 +2,7 @@
 //!
 //! | Step | Effect |
 //! |---|---|
-//! | `sso keys FILE` | Writes the provider's public keys, for `issuer set` |
+//! | `sso keys FILE` | Writes the provider's public keys, for `org issuer set` |
 //! | `sso issuers ORG` | Lists the issuers that offer single sign-on |
 //! | `sso login ORG USER SECONDS` | Signs in with an ID token of that lifetime, and writes `sso.token` |
 //! | `sso refresh ORG USER SECONDS`, `sso logout` | Extends or ends the last sign-in |

@@ -1,6 +1,0 @@
-users:
-  dan:
-    name: Dan Renamed
-stores:
-  east-2:
-    group: instore

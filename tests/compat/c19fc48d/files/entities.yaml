@@ -1,2 +1,0 @@
-entities:
-  warranty: Warranties

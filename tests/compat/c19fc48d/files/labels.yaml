@@ -1,3 +1,0 @@
-stores:
-  west-2:
-    labels: { format: express }

@@ -1,2 +1,0 @@
-zones:
-  pier: { name: Pier }
