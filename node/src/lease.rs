@@ -10,10 +10,10 @@ use std::io::{self, Read};
 use std::time::Duration;
 
 use bailiwick_policy::ids::{Revision, Tick};
+use bailiwick_policy::object::Object;
 use bailiwick_policy::report::fleet::Machine;
 use bailiwick_policy::report::projection::Part;
 use bailiwick_policy::state::State;
-use bailiwick_policy::stored::Stored;
 use bailiwick_policy::usage;
 use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::Denial;
@@ -186,7 +186,7 @@ impl Packed {
 
         let part: Part = strict::from_slice("part", &plain)
             .map_err(|it| io::Error::other(it.cause.to_string()))?;
-        if part.objects.iter().any(Stored::is_undecodable) {
+        if part.objects.iter().any(Object::is_undecodable) {
             return Err(io::Error::other("it has an unknown kind of object"));
         }
         Ok(part)

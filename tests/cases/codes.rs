@@ -3,8 +3,8 @@
 use bailiwick_policy::codec::Compound;
 use bailiwick_policy::directory::Link;
 use bailiwick_policy::ids::ObjectId;
+use bailiwick_policy::object::{AttachmentEdit, AttachmentValue};
 use bailiwick_policy::review::ReviewCommand;
-use bailiwick_policy::stored::{AttachmentEdit, AttachmentValue};
 use bailiwick_tests::harness::*;
 
 use crate::support::settings;

@@ -10,7 +10,7 @@ use bailiwick_client::{Client, ClientConfig};
 use bailiwick_node::config::Shares;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::Revision;
-use bailiwick_policy::stored::Delta;
+use bailiwick_policy::object::Delta;
 use bailiwick_rpc::api::{ApiError, At, OutcomeReply, SubmitReply, SubmitRequest};
 
 use bailiwick_rpc::token::Token;

@@ -278,7 +278,7 @@ fn only_the_codec_knows_the_encodings() {
         }
     }
     assert!(in_codec >= ENCODINGS.len(), "the list is outdated: {in_codec} matches in the codec");
-    assert!(faults.is_empty(), "use `Mutation`, `Stored` or `Principal`:\n{}", faults.join("\n"));
+    assert!(faults.is_empty(), "use `Mutation`, `Object` or `Principal`:\n{}", faults.join("\n"));
 }
 
 #[test]

@@ -6,8 +6,8 @@
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
 use bailiwick_policy::model::hours::Hours;
+use bailiwick_policy::object::Attachment;
 use bailiwick_policy::report::list::{Item, List};
-use bailiwick_policy::stored::Attachment;
 use bailiwick_policy::version::{ClusterVersion, VersionRange};
 use bailiwick_rpc::api::{
     ApiError, OutcomeReply, PreviewReply, Receipt, RejectionBody, RowFault, SubmitReply,

@@ -9,9 +9,8 @@ use bailiwick_policy::command::{Command, Field, NewKey};
 use bailiwick_policy::directory::{Directory, Link};
 use bailiwick_policy::ids::{ApplicationId, ExternalId, ObjectId, OrgCode};
 use bailiwick_policy::name::Name;
-use bailiwick_policy::object::ApplicationType;
+use bailiwick_policy::object::{ApplicationType, AttachmentEdit, AttachmentKind, AttachmentValue};
 use bailiwick_policy::place::Place;
-use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, AttachmentValue};
 
 pub use self::file::{LINK_COLUMNS, LinkFile, read_links};
 

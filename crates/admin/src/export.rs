@@ -10,10 +10,9 @@ use std::sync::LazyLock;
 
 use bailiwick_policy::ids::{ExternalId, ObjectId, UserId};
 use bailiwick_policy::model::hours::Hours;
-use bailiwick_policy::object::{Endpoint, User, UserMore};
+use bailiwick_policy::object::{Attachment, AttachmentValue, Endpoint, User, UserMore};
 use bailiwick_policy::report::list::{GroupFilter, Item, List};
 use bailiwick_policy::state::Via;
-use bailiwick_policy::stored::{Attachment, AttachmentValue};
 use bailiwick_policy::temporary_places::{TemporaryPlace, permanent};
 use serde::{Serialize, Serializer};
 

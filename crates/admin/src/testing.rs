@@ -8,14 +8,13 @@ use bailiwick_policy::command::{Actor, Command, Envelope, PutMode, StoreRow};
 use bailiwick_policy::ids::{CredentialId, ObjectId, OrgCode, RequestId, Revision, Tick};
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
 use bailiwick_policy::model::hours::Hours;
-use bailiwick_policy::object::Secret;
+use bailiwick_policy::object::{Attachment, Secret};
 use bailiwick_policy::outcome::{Outcome, Rejection};
 use bailiwick_policy::plan::execute::{Known, execute, outcome_of};
 use bailiwick_policy::report::attachments::visible_attachments;
 use bailiwick_policy::report::list::{self, Anchor, Item, List, ListQuery};
 use bailiwick_policy::report::preview::preview;
 use bailiwick_policy::state::State;
-use bailiwick_policy::stored::Attachment;
 use bailiwick_policy::version::VersionRange;
 use bailiwick_rpc::api::{
     ApiError, OutcomeReply, PreviewReply, Receipt, RejectionBody, RowFault, SubmitReply,

@@ -18,11 +18,10 @@ use bailiwick_admin::yaml::Budget;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
 use bailiwick_policy::impact::Impact;
-use bailiwick_policy::object::{Meta, Scope};
+use bailiwick_policy::object::{Meta, Object, Scope};
 use bailiwick_policy::report::list::{Item, List};
 use bailiwick_policy::scopes::Tier;
 use bailiwick_policy::state::State;
-use bailiwick_policy::stored::Stored;
 use bailiwick_policy::version::VersionRange;
 use bailiwick_rpc::api::{
     ApiError, At, AttachmentsRequest, HoursFilter, Receipt, RejectionBody, RuleFilter,
@@ -328,10 +327,10 @@ fn put(state: &mut State, code: &OrgCode, item: Item) {
         | Item::Role { predefined: true, .. } => None,
         Item::Store { store, over, .. } => {
             // The store's row also says which group it gets back after break-glass.
-            over.into_iter().for_each(|over| state.put(&Stored::Override(over)));
-            Some(Stored::Store(store))
+            over.into_iter().for_each(|over| state.put(&Object::Override(over)));
+            Some(Object::Store(store))
         }
-        Item::Scope { scope, tier: Tier::Tenant, own, description, .. } => Some(Stored::Scope(
+        Item::Scope { scope, tier: Tier::Tenant, own, description, .. } => Some(Object::Scope(
             Scope { org: code.clone(), id: scope, description, own, meta: Meta::default() }.into(),
         )),
         other => show::object_of(other),

@@ -6,10 +6,9 @@ use std::sync::{Arc, OnceLock};
 
 use bailiwick_model::ids::{ExternalId, ObjectId};
 use bailiwick_model::name::{confusable, search_form};
-use bailiwick_model::object::User;
+use bailiwick_model::object::{AttachmentKind, User};
 use bailiwick_model::request::Subject;
 use bailiwick_model::state::{OrgState, external_id_of};
-use bailiwick_model::stored::AttachmentKind;
 
 const UUID_DIGITS: usize = 32;
 

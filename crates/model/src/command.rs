@@ -10,11 +10,10 @@ use crate::access::{Class, Grant};
 use crate::ids::*;
 use crate::issuer::Issuer;
 use crate::name::Name;
-use crate::object::{ApplicationType, Audience, CredentialKind, Secret};
+use crate::object::{ApplicationType, Audience, CredentialKind, Delta, Secret};
 use crate::permission::{ModuleGrant, Permission};
 use crate::place::Bounds;
 use crate::platform::Platform;
-use crate::stored::Delta;
 pub use parts::*;
 
 mod parts;

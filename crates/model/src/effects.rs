@@ -9,9 +9,9 @@ use serde::{Deserialize, Serialize};
 use crate::command::Actor;
 use crate::erasure::{Erased, Erasure};
 use crate::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
+use crate::object::{Delta, Object};
 use crate::outcome::{AuditRow, Recorded};
 use crate::state::State;
-use crate::stored::{Delta, Stored};
 use crate::version::ClusterVersion;
 
 /// The random ID of a log entry with effects.
@@ -80,7 +80,7 @@ pub struct AuditHeader {
 #[serde(rename_all = "snake_case")]
 pub enum Write {
     /// Creates or replaces an object.
-    Put(Stored),
+    Put(Object),
     /// Removes an object.
     Remove(ObjectId),
 }

@@ -17,10 +17,9 @@ use crate::command::CLUSTER_LABEL;
 use crate::ids::{ObjectId, OrgCode, RequestId, Revision, UserId};
 use crate::mutation::Mutation;
 use crate::name::Name;
-use crate::object::{CredentialKind, Meta, Org};
+use crate::object::{CredentialKind, Delta, ErasureMarker, Meta, Object, Org};
 use crate::outcome::Recorded;
 use crate::state::{OrgState, State};
-use crate::stored::{Delta, ErasureMarker, Stored};
 pub use redactor::Redactor;
 pub(super) use redactor::erased_name;
 
@@ -36,7 +35,7 @@ pub struct Erasure {
     /// The redacted form of the objects that mention values which only the audit log still has,
     /// such as a removed user's name. Nodes retain different entries, so the leader supplies these.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub rewritten: Vec<Stored>,
+    pub rewritten: Vec<Object>,
 }
 
 /// What an erasure rewrote in the state.
@@ -76,9 +75,9 @@ impl Erasure {
     }
 
     #[doc(hidden)]
-    pub fn marker(&self, meta: Meta) -> Stored {
+    pub fn marker(&self, meta: Meta) -> Object {
         let (org, pseudonym) = (self.org.clone(), self.pseudonym.clone());
-        Stored::Erasure(Arc::new(ErasureMarker { org, pseudonym, meta }))
+        Object::Erasure(Arc::new(ErasureMarker { org, pseudonym, meta }))
     }
 
     fn user(&self, org: &OrgState) -> Option<UserId> {
@@ -153,7 +152,7 @@ impl State {
         let org = self.orgs.get(&erasure.org)?;
         let redactor =
             Redactor::new(self, &erasure.org, &erasure.user(org)?, erasure.pseudonym.clone());
-        let credentials = self.credentials.values().cloned().map(Stored::Credential);
+        let credentials = self.credentials.values().cloned().map(Object::Credential);
         let (mut changes, mut removals) = (Vec::new(), Vec::new());
         let mut supplied: BTreeMap<_, _> =
             erasure.rewritten.iter().map(|object| (object.id(), object.clone())).collect();

@@ -1,7 +1,7 @@
 //! The objects of the policy, the commands that change them, and the state that holds them. The
 //! rules are in `bailiwick-plan` and `bailiwick-decide`.
 //!
-//! Read in this order: `ids`, `name`, `access`, `path`, `place`, `object` and `stored` define what
+//! Read in this order: `ids`, `name`, `access`, `path`, `place` and `object` define what
 //! exists; `mutation` defines the requests, `outcome` their results, and `state` the data that they
 //! change. `codec` converts between these types and their encodings. `request` and
 //! `report` define what clients ask and receive.
@@ -35,8 +35,6 @@ pub mod report;
 pub mod request;
 mod staff;
 pub mod state;
-#[doc(hidden)]
-pub mod stored;
 pub mod version;
 mod workflow;
 

@@ -1,450 +1,295 @@
-//! The objects of the state. An object is the unit that is stored, replicated, audited and undone.
-//!
-//! Every object has its org, so that its id can be computed from it, and a `Meta`. Links between
-//! objects, such as the stores of a zone, are not stored here: `state` derives them.
+//! What the state stores, and how it changes. `codec` encodes these types.
+
+mod attachment;
+mod fields;
+mod kinds;
+mod record;
 
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::access::{Class, Grant, Level, Levels};
-use crate::ids::*;
-use crate::name::{Name, abbreviate};
-pub use crate::people::*;
-use crate::permission::Permission;
-use crate::place::Bounds;
-pub use crate::platform::Platform;
-pub use crate::proposal::Proposal;
+use crate::access_rule::AccessRule;
+use crate::audit_retention::AuditRetention;
+use crate::hours::Hours;
+use crate::ids::{ObjectId, OrgCode, UserId};
+use crate::version::ClusterVersion;
+pub use attachment::{Attachment, AttachmentEdit, AttachmentKind, AttachmentValue, Grants};
+pub use kinds::*;
+pub use record::{Record, RecordId, RecordValue};
 
-/// Who last touched an object, and when.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-pub struct Meta {
-    /// Who created it: `user:ID`, the label of an operator's credential, or the vendor for
-    /// built-ins (AG-13).
-    pub created_by: Arc<str>,
-    pub created_at: Tick,
-    /// Who changed it last.
-    pub updated_by: Arc<str>,
-    pub updated_at: Tick,
-    /// The revision that changed the object last. An edit staged in the console conflicts only if
-    /// this has changed since.
-    pub revision: Revision,
+/// The unit that is stored, replicated, audited and undone.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Object {
+    Cluster(Arc<Cluster>),
+    Org(Arc<Org>),
+    Zone(Arc<Zone>),
+    Concept(Arc<Concept>),
+    Store(Arc<Store>),
+    Till(Arc<Till>),
+    Resource(Arc<Resource>),
+    Endpoint(Arc<Endpoint>),
+    Group(Arc<Group>),
+    User(Arc<User>),
+    Credential(Arc<Credential>),
+    Scope(Arc<Scope>),
+    Entity(Arc<Entity>),
+    Control(Arc<Control>),
+    UserGroup(Arc<UserGroup>),
+    Set(Arc<PermissionSet>),
+    Role(Arc<Role>),
+    Application(Arc<Application>),
+    Override(Arc<Override>),
+    Settings(Arc<Settings>),
+    Platform(Arc<Platform>),
+    Clock(Arc<Clock>),
+    Proposal(Arc<Proposal>),
+    Tombstone(Arc<Tombstone>),
+    Attachment(Arc<Attachment>),
+    Record(Arc<Record>),
+    Erasure(Arc<ErasureMarker>),
+    AuditRetention(Arc<AuditRetention>),
+    Rule(Arc<AccessRule>),
+    Hours(Arc<Hours>),
 }
 
-/// The cluster's own record. There is exactly one, made by the first entry of the log.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Cluster {
-    /// The cluster's id, chosen when it is initialised. Receipts and identity files contain it.
-    pub id: Arc<str>,
-    /// Raised when a backup is restored: receipts of an older incarnation are refused.
-    pub incarnation: u64,
-    /// Version of the platform catalogue in force.
-    pub catalogue: u32,
-    pub meta: Meta,
-    /// Ids of removed nodes, which are never used again. Added at the end, like
-    /// `Org::default_observe`.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub retired_nodes: Vec<u64>,
-}
-
-/// An organisation.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Org {
+/// Marks an erasure in the state and in its audit entry.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ErasureMarker {
     pub org: OrgCode,
-    pub name: Name,
-    /// Cleared by `suspend`.
-    pub active: bool,
-    /// What stores without an explicit group inherit (AG-19).
-    pub default_group: Option<GroupId>,
+    /// The ID that replaces the user's.
+    pub pseudonym: UserId,
     pub meta: Meta,
-    /// Whether the default group only observes: calls that it would deny are permitted and marked
-    /// (AG-33). This field is last and left out when not set. Records are encoded by position, so
-    /// new fields can only be added at the end.
-    #[serde(default, skip_serializing_if = "is_unset")]
-    pub default_observe: bool,
 }
 
-/// A zone.
+/// An object before and after a change. The audit log, undo, diffs and older revisions are all
+/// computed from deltas. Applying one cannot fail, and applying it twice is the same as once.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Zone {
-    pub org: OrgCode,
-    pub code: ZoneCode,
-    pub name: Name,
-    /// The zone above; none for one directly under the org.
-    pub parent: Option<ZoneCode>,
-    pub meta: Meta,
-    /// Set by `suspend`: all stores in the zone and below it are closed (AG-37). Added at the end,
-    /// like `Org::default_observe`.
-    #[serde(default, skip_serializing_if = "is_unset")]
-    pub suspended: bool,
+pub struct Delta {
+    /// `None` if the object was created.
+    pub before: Option<Object>,
+    /// `None` if the object was removed.
+    pub after: Option<Object>,
 }
 
-/// A concept.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Concept {
-    pub org: OrgCode,
-    pub code: ConceptCode,
-    pub name: Name,
-    /// The concept above; `None` for a concept directly under the org.
-    pub parent: Option<ConceptCode>,
-    pub meta: Meta,
-    /// Set by `suspend`, like `Zone::suspended`.
-    #[serde(default, skip_serializing_if = "is_unset")]
-    pub suspended: bool,
-}
+/// Implements the accessors of [`Object`]. Each row gives a variant's ID and organisation.
+macro_rules! object_accessors {
+    ($($kind:ident($object:ident) => $id:expr, $org:expr;)*) => {
+        impl Object {
+            /// The object's ID.
+            pub fn id(&self) -> ObjectId {
+                match self { $(Self::$kind($object) => $id,)* }
+            }
 
-/// Details of a store that no decision reads.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-pub struct StoreDetails {
-    /// Ids in other systems.
-    #[serde(default)]
-    pub external_ids: Vec<Arc<str>>,
-    /// Degrees × 10⁷, north positive. An integer, so that the state has no floating-point numbers.
-    pub latitude_e7: Option<i32>,
-    /// Degrees × 10⁷, east positive.
-    pub longitude_e7: Option<i32>,
-    /// IANA name.
-    pub time_zone: Option<Arc<str>>,
-    /// BCP 47 tag.
-    pub language: Option<Arc<str>>,
-    /// ISO 4217 code.
-    pub currency: Option<Arc<str>>,
-}
+            /// The object's organisation. For a credential, this is its holder's.
+            pub fn org(&self) -> Option<&OrgCode> {
+                match self { $(Self::$kind($object) => $org,)* }
+            }
 
-/// A store.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Store {
-    /// Its org; a store never changes it.
-    pub org: OrgCode,
-    pub code: StoreCode,
-    pub name: Name,
-    /// Its zone; `None` for a store directly under the org.
-    pub zone: Option<ZoneCode>,
-    /// Its concept, at most one.
-    pub concept: Option<ConceptCode>,
-    /// Cleared by `suspend`. Whether the store is open depends on its zone and concept too:
-    /// `OrgState::closed_by`.
-    pub active: bool,
-    /// The group allocated explicitly; none inherits the org's default (AG-16, AG-17).
-    pub group: Option<GroupId>,
-    /// Further details; `None` if all of them are blank.
-    pub details: Option<Arc<StoreDetails>>,
-    pub meta: Meta,
-    /// Whether the explicit group only observes: calls that it would deny are permitted and marked
-    /// (AG-33). Added at the end, like `Org::default_observe`.
-    #[serde(default, skip_serializing_if = "is_unset")]
-    pub observe: bool,
-}
+            /// Who changed the object, and when.
+            pub fn meta(&self) -> &Meta {
+                match self { $(Self::$kind(object) => &object.meta,)* }
+            }
 
-/// A till of a store.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Till {
-    pub org: OrgCode,
-    pub store: StoreCode,
-    /// Its code, unique in the store.
-    pub code: TillCode,
-    pub name: Option<Name>,
-    /// Cleared by `suspend`.
-    pub active: bool,
-    pub meta: Meta,
-}
-
-/// A logical set of endpoints (AG-7).
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Resource {
-    pub org: OrgCode,
-    /// Its name, which is its id.
-    pub id: ResourceId,
-    pub description: Arc<str>,
-    pub meta: Meta,
-}
-
-/// An endpoint of the API catalogue.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Endpoint {
-    pub org: OrgCode,
-    /// Method and canonical template.
-    pub id: EndpointId,
-    /// The method, in upper case.
-    pub method: Arc<str>,
-    /// The template as shown, parameters named.
-    pub template: Arc<str>,
-    /// False if no request can match the template. Such an endpoint is kept all the same.
-    pub matchable: bool,
-    pub name: Option<Name>,
-    /// The resource it belongs to. A call to an endpoint that has neither a resource nor other
-    /// routes is refused as `endpoint_unmapped`.
-    pub resource: Option<ResourceId>,
-    /// Data or Config.
-    pub class: Class,
-    /// Read or Write.
-    pub level: Level,
-    pub meta: Meta,
-    /// Other ways to get access than by the resource. Added at the end, like
-    /// `Org::default_observe`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub routes: Option<Arc<Routes>>,
-}
-
-/// Ways to get access to an endpoint other than by its resource. Each is enough by itself.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-pub struct Routes {
-    /// Everybody may call the endpoint.
-    pub open: bool,
-    /// Scopes that permit a call, sorted. One is enough, unless `all_scopes` is set.
-    pub scopes: Vec<ScopeId>,
-    /// All of the scopes are needed.
-    pub all_scopes: bool,
-    /// Any of these permissions, sorted.
-    pub permissions: Vec<Permission>,
-    /// Whether the endpoint is about a single instance; own scopes then apply only to the holder's
-    /// instances (AC-18). Otherwise it lists instances or creates one.
-    pub instance: bool,
-}
-
-impl Endpoint {
-    /// Returns the levels that permit a call. One of them is enough.
-    pub fn needed(&self) -> Levels {
-        Levels::needed(&self.method, self.level)
-    }
-
-    /// Returns whether a cell is the one for this endpoint: it has the endpoint's resource and
-    /// class.
-    pub fn is_of(&self, cell: &Grant) -> bool {
-        self.resource.as_ref() == Some(&cell.resource) && self.class == cell.class
-    }
-}
-
-/// Built-in or custom.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum GroupKind {
-    /// In every org from its first moment; can't be edited or deactivated.
-    BuiltIn,
-    /// Made by the org.
-    Custom,
-}
-
-impl std::fmt::Display for GroupKind {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.pad(match self {
-            Self::BuiltIn => "built-in",
-            Self::Custom => "custom",
-        })
-    }
-}
-
-/// An access group.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Group {
-    pub org: OrgCode,
-    /// Made from its first name; never changes.
-    pub id: GroupId,
-    /// Its name, unique in the org under folding.
-    pub name: Name,
-    pub description: Arc<str>,
-    /// Built-in or custom.
-    pub kind: GroupKind,
-    /// An inactive group can't be allocated.
-    pub active: bool,
-    /// Grants everything, present and future: Admin.
-    pub wildcard: bool,
-    /// The cells, sorted by resource and class, none empty.
-    pub grants: Arc<Vec<Grant>>,
-    pub meta: Meta,
-}
-
-impl Group {
-    /// The cell of a resource and class; none if the group has none, or is a wildcard.
-    pub fn cell(&self, resource: &ResourceId, class: Class) -> Option<&Grant> {
-        self.grants
-            .binary_search_by(|g| (&g.resource, g.class).cmp(&(resource, class)))
-            .ok()
-            .and_then(|at| self.grants.get(at))
-    }
-
-    /// Returns the levels granted on a resource and class (AG-1). Without a cell no level is
-    /// granted.
-    pub fn levels(&self, resource: &ResourceId, class: Class) -> Levels {
-        if self.wildcard {
-            return Levels::all();
+            /// Like [`Self::meta`], for updating it.
+            pub fn meta_mut(&mut self) -> &mut Meta {
+                match self { $(Self::$kind(object) => &mut Arc::make_mut(object).meta,)* }
+            }
         }
-        self.cell(resource, class).map_or(Levels::empty(), |g| g.levels)
-    }
-
-    /// Returns whether a narrowed cell covers an endpoint (AG-6). Also true for a wildcard group,
-    /// and if there is no cell to be narrowed.
-    pub fn admits(&self, resource: &ResourceId, class: Class, endpoint: &EndpointId) -> bool {
-        self.wildcard || self.cell(resource, class).is_none_or(|g| g.admits(endpoint))
-    }
-
-    /// Whether any of its cells is narrowed.
-    pub fn is_narrowed(&self) -> bool {
-        self.grants.iter().any(|g| g.narrow.is_some())
-    }
+    };
 }
 
-/// The administrative rank of a user (UM-1).
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum UserType {
-    /// Full authority in the org (UM-5).
-    Owner,
-    /// Creates standard users, and can give them what the admin holds (UM-3).
-    Admin,
-    /// Manages no other users, and holds only what is assigned (UM-2).
-    Standard,
+object_accessors! {
+    Cluster(_o) => ObjectId::Cluster, None;
+    Org(o) => ObjectId::Org(o.org.clone()), Some(&o.org);
+    Zone(o) => ObjectId::Zone(o.org.clone(), o.code.clone()), Some(&o.org);
+    Concept(o) => ObjectId::Concept(o.org.clone(), o.code.clone()), Some(&o.org);
+    Store(o) => ObjectId::Store(o.org.clone(), o.code.clone()), Some(&o.org);
+    Till(o) => ObjectId::Till(o.org.clone(), o.store.clone(), o.code.clone()), Some(&o.org);
+    Resource(o) => ObjectId::Resource(o.org.clone(), o.id.clone()), Some(&o.org);
+    Endpoint(o) => ObjectId::Endpoint(o.org.clone(), o.id.clone()), Some(&o.org);
+    Group(o) => ObjectId::Group(o.org.clone(), o.id.clone()), Some(&o.org);
+    User(o) => ObjectId::User(o.org.clone(), o.id.clone()), Some(&o.org);
+    Credential(o) => ObjectId::Credential(o.id.clone()), o.kind.org();
+    Scope(o) => ObjectId::Scope(o.org.clone(), o.id.clone()), Some(&o.org);
+    Entity(o) => ObjectId::Entity(o.org.clone(), o.id.clone()), Some(&o.org);
+    Control(o) => ObjectId::Control(o.org.clone(), o.id.clone()), Some(&o.org);
+    UserGroup(o) => ObjectId::UserGroup(o.org.clone(), o.id.clone()), Some(&o.org);
+    Set(o) => ObjectId::Set(o.org.clone(), o.id.clone()), Some(&o.org);
+    Role(o) => ObjectId::Role(o.org.clone(), o.id.clone()), Some(&o.org);
+    Application(o) => ObjectId::Application(o.org.clone(), o.id.clone()), Some(&o.org);
+    Override(o) => ObjectId::Override(o.org.clone(), o.store.clone()), Some(&o.org);
+    Settings(o) => ObjectId::Settings(o.org.clone()), Some(&o.org);
+    Platform(_o) => ObjectId::Platform, None;
+    Clock(_o) => ObjectId::Clock, None;
+    Proposal(o) => ObjectId::Proposal(o.org.clone(), o.id), Some(&o.org);
+    Tombstone(o) => o.id(), Some(&o.org);
+    Attachment(o) => o.id(), Some(&o.org);
+    Record(o) => o.value.id().object_id(&o.org), Some(&o.org);
+    Erasure(o) => o.id(), Some(&o.org);
+    AuditRetention(_o) => AuditRetention::id(), None;
+    Rule(o) => AccessRule::object_id(&o.org, &o.id), Some(&o.org);
+    Hours(o) => Hours::object_id(&o.org, &o.place, o.opening.date()), Some(&o.org);
 }
 
-impl std::fmt::Display for UserType {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.pad(match self {
-            Self::Owner => "owner",
-            Self::Admin => "admin",
-            Self::Standard => "standard",
-        })
-    }
-}
-
-impl std::str::FromStr for UserType {
-    type Err = String;
-    fn from_str(text: &str) -> Result<Self, String> {
-        match text.trim().to_ascii_lowercase().as_str() {
-            "owner" | "org owner" => Ok(Self::Owner),
-            "admin" => Ok(Self::Admin),
-            "standard" => Ok(Self::Standard),
-            _other => Err(format!(
-                "invalid user type `{}`: expected standard, admin or owner",
-                abbreviate(text)
-            )),
-        }
-    }
-}
-
-/// A user of an org.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct User {
-    pub org: OrgCode,
-    pub id: UserId,
-    pub name: Name,
-    /// Standard, admin or owner.
-    pub user_type: UserType,
-    /// Cleared by `suspend`.
-    pub active: bool,
-    pub meta: Meta,
-    /// Further details; `None` if all of them are blank. Added at the end, like
-    /// `Org::default_observe`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub more: Option<Arc<UserMore>>,
-}
-
-impl User {
-    /// Returns the further details, blank if there are none.
-    pub fn more(&self) -> &UserMore {
-        static BLANK: std::sync::OnceLock<UserMore> = std::sync::OnceLock::new();
-        match &self.more {
-            Some(more) => more,
-            None => BLANK.get_or_init(UserMore::default),
-        }
-    }
-
-    /// Employee or customer.
-    pub fn audience(&self) -> Audience {
-        self.more().audience
-    }
-
-    /// Returns the user with other details. Blank details are stored as `None`.
-    pub fn with_more(&self, more: UserMore) -> Self {
-        let more = (more != UserMore::default()).then(|| Arc::new(more));
-        Self { more, ..self.clone() }
-    }
-}
-
-/// Who authenticates with a credential.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum CredentialKind {
-    /// A platform operator: everything, in every org.
-    Operator,
-    /// A user of an org.
-    User { org: OrgCode, user: UserId },
-    /// An enforcement point of an org, such as a gateway. It may check any subject of the org, and
-    /// list nothing.
-    EnforcementPoint { org: OrgCode },
-    /// An application of an org. The credential is the application's key.
-    Application { org: OrgCode, application: ApplicationId },
-    /// A one-time code for a user. It can only be exchanged for a credential of that user.
-    Invitation { org: OrgCode, user: UserId },
-}
-
-impl CredentialKind {
-    /// Returns who holds such a credential: a user, an application, the org for its enforcement
-    /// points, the cluster for its operators. An invitation belongs to its user.
-    pub fn holder(&self) -> ObjectId {
+impl Object {
+    /// The oldest cluster version that can store this.
+    pub fn min_version(&self) -> ClusterVersion {
         match self {
-            Self::Operator => ObjectId::Cluster,
-            Self::EnforcementPoint { org } => ObjectId::Org(org.clone()),
-            Self::Application { org, application } => {
-                ObjectId::Application(org.clone(), application.clone())
-            }
-            Self::User { org, user } | Self::Invitation { org, user } => {
-                ObjectId::User(org.clone(), user.clone())
-            }
+            Self::Attachment(attachment) => attachment.value.min_version(),
+            Self::Rule(_) | Self::Hours(_) => ClusterVersion::V4,
+            Self::AuditRetention(_) => ClusterVersion::V3,
+            Self::Record(record) => match record.value {
+                RecordValue::Schedule(_)
+                | RecordValue::Review(_)
+                | RecordValue::ReviewedUser(_) => ClusterVersion::V2,
+            },
+            Self::Erasure(_) => ClusterVersion::V2,
+            Self::Proposal(proposal) if proposal.has_patch() => ClusterVersion::V2,
+            Self::Cluster(_)
+            | Self::Org(_)
+            | Self::Zone(_)
+            | Self::Concept(_)
+            | Self::Store(_)
+            | Self::Till(_)
+            | Self::Resource(_)
+            | Self::Endpoint(_)
+            | Self::Group(_)
+            | Self::User(_)
+            | Self::Credential(_)
+            | Self::Scope(_)
+            | Self::Entity(_)
+            | Self::Control(_)
+            | Self::UserGroup(_)
+            | Self::Set(_)
+            | Self::Role(_)
+            | Self::Application(_)
+            | Self::Override(_)
+            | Self::Settings(_)
+            | Self::Platform(_)
+            | Self::Clock(_)
+            | Self::Proposal(_)
+            | Self::Tombstone(_) => ClusterVersion::V1,
         }
     }
-}
 
-/// The hash of a credential's secret. The secret itself is never stored.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Secret {
-    /// SHA-256 of a token of 256 random bits.
-    TokenHash([u8; 32]),
-    /// SHA-256 of a client certificate in DER.
-    CertificateFingerprint([u8; 32]),
-}
+    pub fn attachment(&self) -> Option<&Attachment> {
+        if let Self::Attachment(attachment) = self { Some(attachment) } else { None }
+    }
 
-impl std::fmt::Debug for Secret {
-    /// Kind only: not even a hash belongs in a log.
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(match self {
-            Self::TokenHash(_) => "token",
-            Self::CertificateFingerprint(_) => "certificate",
-        })
+    /// See [`Attachment::grants`]. Any other object yields [`Grants::Nothing`].
+    pub fn attached_grants(&self) -> Grants<'_> {
+        self.attachment().map_or(Grants::Nothing, Attachment::grants)
+    }
+
+    pub fn record(&self) -> Option<&Record> {
+        if let Self::Record(record) = self { Some(record) } else { None }
     }
 }
 
-/// A credential, with which a person or a program authenticates.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Credential {
-    /// Its id, shown in lists and in the audit.
-    pub id: CredentialId,
-    /// What the credential is for, in its creator's words.
-    pub label: Name,
-    /// Who authenticates with it.
-    pub kind: CredentialKind,
-    /// Hash of the secret.
-    pub secret: Secret,
-    /// Whether it is revoked. A revoked credential stays in lists, but is no longer accepted.
-    pub revoked: bool,
-    pub meta: Meta,
-    /// When the credential is valid. Added at the end, like `Org::default_observe`.
-    #[serde(default, skip_serializing_if = "Bounds::is_always")]
-    pub bounds: Bounds,
+impl From<Attachment> for Object {
+    fn from(attachment: Attachment) -> Self {
+        Self::Attachment(Arc::new(attachment))
+    }
 }
 
-/// The id of a deleted object. No other object of the org can get it, so that a new object can't
-/// inherit what still refers to the old one. The content hash leaves these records out.
-///
-/// On disk and on the wire, this type also encodes attachments, records, rules and hours.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Tombstone {
-    pub org: OrgCode,
-    /// The id, as `kind:id`.
-    pub what: Arc<str>,
-    pub meta: Meta,
+impl From<Record> for Object {
+    fn from(record: Record) -> Self {
+        Self::Record(Arc::new(record))
+    }
 }
 
-pub(crate) fn is_unset(flag: &bool) -> bool {
-    !flag
+impl From<AccessRule> for Object {
+    fn from(rule: AccessRule) -> Self {
+        Self::Rule(Arc::new(rule))
+    }
+}
+
+impl From<Hours> for Object {
+    fn from(hours: Hours) -> Self {
+        Self::Hours(Arc::new(hours))
+    }
+}
+
+impl Delta {
+    /// The object after the change, or before it if it was removed. Every planned delta has one.
+    pub fn object(&self) -> Option<&Object> {
+        self.after.as_ref().or(self.before.as_ref())
+    }
+
+    pub fn id(&self) -> Option<ObjectId> {
+        self.object().map(Object::id)
+    }
+
+    /// See [`Object::org`].
+    pub fn org(&self) -> Option<&OrgCode> {
+        self.object()?.org()
+    }
+
+    /// The delta that undoes this one.
+    pub fn inverse(&self) -> Self {
+        Self { before: self.after.clone(), after: self.before.clone() }
+    }
+
+    /// The kind and the target, if this changes an attachment.
+    pub fn attachment_key(&self) -> Option<(AttachmentKind, ObjectId)> {
+        let attachment = self.object()?.attachment()?;
+        Some((attachment.value.kind(), attachment.target.clone()))
+    }
+
+    /// What an attachment grants before and after the change. Empty if that stays the same.
+    pub fn changed_grants(&self) -> Vec<Grants<'_>> {
+        let [before, after] = [&self.before, &self.after]
+            .map(|side| side.as_ref().map_or(Grants::Nothing, Object::attached_grants));
+        if before == after { Vec::new() } else { vec![before, after] }
+    }
+
+    /// Whether this changes at most the name and the description of a scope, an entity, a bundle or
+    /// a user group, and so leaves the access of all its holders as it was.
+    #[doc(hidden)]
+    pub fn is_relabelling(&self) -> bool {
+        let (Some(before), Some(after)) = (&self.before, &self.after) else { return false };
+        match (before, after) {
+            (Object::Scope(old), Object::Scope(new)) => old.own == new.own,
+            (Object::Entity(_), Object::Entity(_)) => true,
+            (Object::Control(old), Object::Control(new)) => {
+                old.scopes == new.scopes && old.audience == new.audience
+            }
+            (Object::UserGroup(old), Object::UserGroup(new)) => {
+                old.controls == new.controls && old.audience == new.audience
+            }
+            (Object::Set(old), Object::Set(new)) => old.grants == new.grants,
+            (Object::Role(old), Object::Role(new)) => old.rights == new.rights,
+            _other => false,
+        }
+    }
+
+    /// Whether this changes an [internal](AttachmentKind::is_internal) attachment.
+    pub fn is_internal(&self) -> bool {
+        self.object().and_then(Object::attachment).is_some_and(|it| it.value.kind().is_internal())
+    }
+
+    /// Whether either side is a record.
+    pub fn changes_record(&self) -> bool {
+        self.before.iter().chain(&self.after).any(|object| object.record().is_some())
+    }
+
+    /// Whether either side is the marker of an erasure.
+    pub fn marks_erasure(&self) -> bool {
+        self.before.iter().chain(&self.after).any(|object| matches!(object, Object::Erasure(_)))
+    }
+
+    /// Whether this delta only accompanies that of another object, such as the removal of a user.
+    pub fn is_side_effect(&self) -> bool {
+        matches!(
+            self.object(),
+            Some(
+                Object::Tombstone(_)
+                    | Object::Record(_)
+                    | Object::Erasure(_)
+                    | Object::Proposal(_)
+                    | Object::Credential(_)
+            )
+        )
+    }
 }

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::command::{Actor, Idempotency};
 use crate::ids::*;
 use crate::limits::{EXAMPLES_MAX, OUTCOME_BYTES_MAX};
-use crate::stored::Delta;
+use crate::object::Delta;
 
 /// Declares an enum whose variants have stable identifiers.
 #[doc(hidden)]

@@ -4,9 +4,8 @@
 use std::collections::BTreeSet;
 
 use crate::ids::{ObjectId, OrgCode, Revision};
-use crate::object::{RoleGrant, SetGrant};
+use crate::object::{AttachmentKind, AttachmentValue, Delta, Object, RoleGrant, SetGrant};
 use crate::place::{Bounds, Place};
-use crate::stored::{AttachmentKind, AttachmentValue, Delta, Stored};
 
 /// The objects whose relations a change adds, removes or alters.
 ///
@@ -73,14 +72,14 @@ pub fn sides(change: &Delta) -> [BTreeSet<Relation>; 2] {
     [&change.before, &change.after].map(|side| side.iter().flat_map(relations_of).collect())
 }
 
-pub fn relations_of(object: &Stored) -> Vec<Relation> {
+pub fn relations_of(object: &Object) -> Vec<Relation> {
     let Some(org) = object.org() else { return Vec::new() };
     let access_group = |id| Relation::to(ObjectId::Group(org.clone(), id));
     let zone = |code| Relation::to(ObjectId::Zone(org.clone(), code));
     let concept = |code| Relation::to(ObjectId::Concept(org.clone(), code));
     let mut all = Vec::new();
     match object {
-        Stored::User(user) => {
+        Object::User(user) => {
             let more = user.more();
             all.extend(more.groups.iter().map(|of| {
                 Relation::to(ObjectId::UserGroup(org.clone(), of.group.clone())).within(of.bounds)
@@ -88,40 +87,40 @@ pub fn relations_of(object: &Stored) -> Vec<Relation> {
             all.extend(sets(org, &more.sets));
             all.extend(roles(org, &more.roles));
         }
-        Stored::UserGroup(group) => {
+        Object::UserGroup(group) => {
             for grant in group.controls.iter() {
                 let control = ObjectId::Control(org.clone(), grant.control.clone());
                 all.extend(Relation::to(control).within(grant.bounds).at(&grant.places));
             }
         }
-        Stored::Application(application) => {
+        Object::Application(application) => {
             all.extend(roles(org, &application.roles));
             all.extend(application.group.clone().map(access_group));
         }
-        Stored::Org(record) => {
+        Object::Org(record) => {
             let default = record.default_group.clone().map(access_group);
             all.extend(default.map(|it| it.inactive_if(record.default_observe)));
         }
-        Stored::Store(store) => {
+        Object::Store(store) => {
             let allocated = store.group.clone().map(access_group);
             all.extend(allocated.map(|it| it.inactive_if(store.observe)));
             all.extend(store.zone.clone().map(zone));
             all.extend(store.concept.clone().map(concept));
         }
-        Stored::Zone(record) => all.extend(record.parent.clone().map(zone)),
-        Stored::Concept(record) => all.extend(record.parent.clone().map(concept)),
-        Stored::Till(till) => {
+        Object::Zone(record) => all.extend(record.parent.clone().map(zone)),
+        Object::Concept(record) => all.extend(record.parent.clone().map(concept)),
+        Object::Till(till) => {
             let store = ObjectId::Store(org.clone(), till.store.clone());
             all.push(Relation::to(store).inactive_if(!till.active));
         }
-        Stored::Rule(rule) => {
+        Object::Rule(rule) => {
             let group = Relation::to(ObjectId::UserGroup(org.clone(), rule.terms.group.clone()));
             all.push(group.within(rule.terms.bounds).with_version(rule.meta.revision));
         }
-        Stored::Hours(hours) => {
+        Object::Hours(hours) => {
             all.push(Relation::to(hours.place.id(org)).with_version(hours.meta.revision));
         }
-        Stored::Attachment(attachment) => all.extend(attached(org, &attachment.value)),
+        Object::Attachment(attachment) => all.extend(attached(org, &attachment.value)),
         _other => {}
     }
     all

@@ -26,7 +26,6 @@ use crate::object::*;
 use crate::outcome::Recorded;
 use crate::place::Place;
 use crate::schedule::ScheduleId;
-use crate::stored::{ErasureMarker, Stored};
 use crate::version::ClusterVersion;
 #[doc(hidden)]
 pub use attachments::external_id_of;
@@ -287,30 +286,30 @@ impl OrgState {
 
     /// Returns every object of the org. An object comes after those that it refers to, so that they
     /// can be loaded in this order.
-    pub fn objects(&self) -> impl Iterator<Item = Stored> + '_ {
-        std::iter::once(Stored::Org(self.org.clone()))
-            .chain(self.zones.values().cloned().map(Stored::Zone))
-            .chain(self.concepts.values().cloned().map(Stored::Concept))
-            .chain(self.resources.values().cloned().map(Stored::Resource))
-            .chain(self.endpoints.values().cloned().map(Stored::Endpoint))
-            .chain(self.groups.values().cloned().map(Stored::Group))
-            .chain(self.users.values().cloned().map(Stored::User))
-            .chain(self.retired.values().cloned().map(Stored::Tombstone))
-            .chain(self.erasures.values().cloned().map(Stored::Erasure))
-            .chain(self.settings.clone().map(Stored::Settings))
-            .chain(self.scopes.values().cloned().map(Stored::Scope))
-            .chain(self.entities.values().cloned().map(Stored::Entity))
-            .chain(self.controls.values().cloned().map(Stored::Control))
-            .chain(self.user_groups.values().cloned().map(Stored::UserGroup))
-            .chain(self.sets.values().cloned().map(Stored::Set))
-            .chain(self.roles.values().cloned().map(Stored::Role))
-            .chain(self.applications.values().cloned().map(Stored::Application))
-            .chain(self.overrides.values().cloned().map(Stored::Override))
-            .chain(self.proposals.values().cloned().map(Stored::Proposal))
-            .chain(self.stores.values().cloned().map(Stored::Store))
-            .chain(self.tills.values().cloned().map(Stored::Till))
-            .chain(self.rules.iter().cloned().map(Stored::Rule))
-            .chain(self.hours.values().cloned().map(Stored::Hours))
+    pub fn objects(&self) -> impl Iterator<Item = Object> + '_ {
+        std::iter::once(Object::Org(self.org.clone()))
+            .chain(self.zones.values().cloned().map(Object::Zone))
+            .chain(self.concepts.values().cloned().map(Object::Concept))
+            .chain(self.resources.values().cloned().map(Object::Resource))
+            .chain(self.endpoints.values().cloned().map(Object::Endpoint))
+            .chain(self.groups.values().cloned().map(Object::Group))
+            .chain(self.users.values().cloned().map(Object::User))
+            .chain(self.retired.values().cloned().map(Object::Tombstone))
+            .chain(self.erasures.values().cloned().map(Object::Erasure))
+            .chain(self.settings.clone().map(Object::Settings))
+            .chain(self.scopes.values().cloned().map(Object::Scope))
+            .chain(self.entities.values().cloned().map(Object::Entity))
+            .chain(self.controls.values().cloned().map(Object::Control))
+            .chain(self.user_groups.values().cloned().map(Object::UserGroup))
+            .chain(self.sets.values().cloned().map(Object::Set))
+            .chain(self.roles.values().cloned().map(Object::Role))
+            .chain(self.applications.values().cloned().map(Object::Application))
+            .chain(self.overrides.values().cloned().map(Object::Override))
+            .chain(self.proposals.values().cloned().map(Object::Proposal))
+            .chain(self.stores.values().cloned().map(Object::Store))
+            .chain(self.tills.values().cloned().map(Object::Till))
+            .chain(self.rules.iter().cloned().map(Object::Rule))
+            .chain(self.hours.values().cloned().map(Object::Hours))
             .chain(self.attachments.objects())
             .chain(self.records.objects())
     }
@@ -454,69 +453,69 @@ impl State {
     }
 
     /// The object with this id.
-    pub fn get(&self, id: &ObjectId) -> Option<Stored> {
+    pub fn get(&self, id: &ObjectId) -> Option<Object> {
         let org = || id.org().and_then(|org| self.orgs.get(org));
         match id {
-            ObjectId::Cluster => self.cluster.clone().map(Stored::Cluster),
-            ObjectId::Org(_) => org().map(|o| Stored::Org(o.org.clone())),
-            ObjectId::Zone(_, code) => org()?.zones.get(code).cloned().map(Stored::Zone),
-            ObjectId::Concept(_, code) => org()?.concepts.get(code).cloned().map(Stored::Concept),
-            ObjectId::Store(_, code) => org()?.stores.get(code).cloned().map(Stored::Store),
+            ObjectId::Cluster => self.cluster.clone().map(Object::Cluster),
+            ObjectId::Org(_) => org().map(|o| Object::Org(o.org.clone())),
+            ObjectId::Zone(_, code) => org()?.zones.get(code).cloned().map(Object::Zone),
+            ObjectId::Concept(_, code) => org()?.concepts.get(code).cloned().map(Object::Concept),
+            ObjectId::Store(_, code) => org()?.stores.get(code).cloned().map(Object::Store),
             ObjectId::Till(_, store, code) => {
-                org()?.tills.get(&(store.clone(), code.clone())).cloned().map(Stored::Till)
+                org()?.tills.get(&(store.clone(), code.clone())).cloned().map(Object::Till)
             }
-            ObjectId::Resource(_, id) => org()?.resources.get(id).cloned().map(Stored::Resource),
-            ObjectId::Endpoint(_, id) => org()?.endpoints.get(id).cloned().map(Stored::Endpoint),
-            ObjectId::Group(_, id) => org()?.groups.get(id).cloned().map(Stored::Group),
-            ObjectId::User(_, id) => org()?.users.get(id).cloned().map(Stored::User),
-            ObjectId::Credential(id) => self.credentials.get(id).cloned().map(Stored::Credential),
+            ObjectId::Resource(_, id) => org()?.resources.get(id).cloned().map(Object::Resource),
+            ObjectId::Endpoint(_, id) => org()?.endpoints.get(id).cloned().map(Object::Endpoint),
+            ObjectId::Group(_, id) => org()?.groups.get(id).cloned().map(Object::Group),
+            ObjectId::User(_, id) => org()?.users.get(id).cloned().map(Object::User),
+            ObjectId::Credential(id) => self.credentials.get(id).cloned().map(Object::Credential),
             ObjectId::Retired(..) => match id.classify() {
                 IdKind::Tombstone(what) => {
-                    org()?.retired.get(&what).cloned().map(Stored::Tombstone)
+                    org()?.retired.get(&what).cloned().map(Object::Tombstone)
                 }
                 IdKind::Attachment(kind, target) => org()?.attachments.object(&target, kind),
-                IdKind::Record(id) => org()?.records.get(&id).cloned().map(Stored::Record),
-                IdKind::Erasure(id) => org()?.erasures.get(&id).cloned().map(Stored::Erasure),
-                IdKind::AuditRetention => self.audit_retention.clone().map(Stored::AuditRetention),
-                IdKind::Rule(id) => org()?.rules.get(id.as_str()).cloned().map(Stored::Rule),
+                IdKind::Record(id) => org()?.records.get(&id).cloned().map(Object::Record),
+                IdKind::Erasure(id) => org()?.erasures.get(&id).cloned().map(Object::Erasure),
+                IdKind::AuditRetention => self.audit_retention.clone().map(Object::AuditRetention),
+                IdKind::Rule(id) => org()?.rules.get(id.as_str()).cloned().map(Object::Rule),
                 IdKind::Hours(place, date) => {
-                    org()?.hours.get(&(place, date)).cloned().map(Stored::Hours)
+                    org()?.hours.get(&(place, date)).cloned().map(Object::Hours)
                 }
                 IdKind::Object => None,
             },
-            ObjectId::Scope(_, id) => org()?.scopes.get(id).cloned().map(Stored::Scope),
-            ObjectId::Entity(_, id) => org()?.entities.get(id).cloned().map(Stored::Entity),
-            ObjectId::Control(_, id) => org()?.controls.get(id).cloned().map(Stored::Control),
+            ObjectId::Scope(_, id) => org()?.scopes.get(id).cloned().map(Object::Scope),
+            ObjectId::Entity(_, id) => org()?.entities.get(id).cloned().map(Object::Entity),
+            ObjectId::Control(_, id) => org()?.controls.get(id).cloned().map(Object::Control),
             ObjectId::UserGroup(_, id) => {
-                org()?.user_groups.get(id).cloned().map(Stored::UserGroup)
+                org()?.user_groups.get(id).cloned().map(Object::UserGroup)
             }
-            ObjectId::Set(_, id) => org()?.sets.get(id).cloned().map(Stored::Set),
-            ObjectId::Role(_, id) => org()?.roles.get(id).cloned().map(Stored::Role),
+            ObjectId::Set(_, id) => org()?.sets.get(id).cloned().map(Object::Set),
+            ObjectId::Role(_, id) => org()?.roles.get(id).cloned().map(Object::Role),
             ObjectId::Application(_, id) => {
-                org()?.applications.get(id).cloned().map(Stored::Application)
+                org()?.applications.get(id).cloned().map(Object::Application)
             }
             ObjectId::Override(_, store) => {
-                org()?.overrides.get(store).cloned().map(Stored::Override)
+                org()?.overrides.get(store).cloned().map(Object::Override)
             }
-            ObjectId::Settings(_) => org()?.settings.clone().map(Stored::Settings),
+            ObjectId::Settings(_) => org()?.settings.clone().map(Object::Settings),
             // The initial catalogue with version 0 isn't stored as an object.
             ObjectId::Platform => {
-                (self.platform.version > 0).then(|| Stored::Platform(self.platform.clone()))
+                (self.platform.version > 0).then(|| Object::Platform(self.platform.clone()))
             }
-            ObjectId::Clock => self.clock_record.clone().map(Stored::Clock),
-            ObjectId::Proposal(_, id) => org()?.proposals.get(id).cloned().map(Stored::Proposal),
+            ObjectId::Clock => self.clock_record.clone().map(Object::Clock),
+            ObjectId::Proposal(_, id) => org()?.proposals.get(id).cloned().map(Object::Proposal),
         }
     }
 
     /// Returns every object, in an order in which they can be loaded: an org before its objects, a
     /// store before its tills.
-    pub fn objects(&self) -> impl Iterator<Item = Stored> + '_ {
-        let cluster = self.cluster.clone().map(Stored::Cluster).into_iter();
+    pub fn objects(&self) -> impl Iterator<Item = Object> + '_ {
+        let cluster = self.cluster.clone().map(Object::Cluster).into_iter();
         let cluster =
             cluster.chain(self.get(&ObjectId::Platform)).chain(self.get(&ObjectId::Clock));
-        let cluster = cluster.chain(self.audit_retention.clone().map(Stored::AuditRetention));
+        let cluster = cluster.chain(self.audit_retention.clone().map(Object::AuditRetention));
         let orgs = self.orgs.values().flat_map(|org| org.objects());
-        let credentials = self.credentials.values().cloned().map(Stored::Credential);
+        let credentials = self.credentials.values().cloned().map(Object::Credential);
         cluster.chain(orgs).chain(credentials)
     }
 

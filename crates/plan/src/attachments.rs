@@ -11,13 +11,12 @@ use bailiwick_model::group_sets::normalise;
 use bailiwick_model::ids::{ExclusionId, ModuleId, ObjectId, OrgCode};
 use bailiwick_model::name::abbreviate;
 use bailiwick_model::not_found;
-use bailiwick_model::object::Meta;
+use bailiwick_model::object::{
+    Attachment, AttachmentEdit, AttachmentKind, AttachmentValue, Delta, Meta, Object,
+};
 use bailiwick_model::outcome::{Code, Rejection, RejectionCode};
 use bailiwick_model::permission::Actions;
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::stored::{
-    Attachment, AttachmentEdit, AttachmentKind, AttachmentValue, Delta, Stored,
-};
 
 use super::access::{action_tables, limits};
 use super::draft::Draft;
@@ -190,7 +189,7 @@ pub(super) fn record_authors(draft: &mut Draft<'_>, actor: &Actor) {
         .filter_map(|(other_kind, target)| (other_kind == kind).then_some(target))
         .collect();
     let targets: Vec<(OrgCode, ObjectId)> = created
-        .filter(|it| matches!(it.after, Some(Stored::Credential(_) | Stored::Record(_))))
+        .filter(|it| matches!(it.after, Some(Object::Credential(_) | Object::Record(_))))
         .filter_map(|change| Some((change.org()?.clone(), change.id()?)))
         .filter(|(_, target)| kind.applies_to(target) && !recorded.contains(target))
         .collect();
@@ -271,8 +270,8 @@ fn attachment_warning(change: &Delta, removed: &BTreeSet<ObjectId>) -> Option<St
 /// table off or on.
 fn stand_in_warning(state: &State, change: &Delta) -> Option<String> {
     let (entity, effect) = match (&change.before, &change.after) {
-        (None, Some(Stored::Entity(entity))) => (entity, "no longer applies"),
-        (Some(Stored::Entity(entity)), None) => (entity, "now applies"),
+        (None, Some(Object::Entity(entity))) => (entity, "no longer applies"),
+        (Some(Object::Entity(entity)), None) => (entity, "now applies"),
         _other => return None,
     };
     let stand_in = format!("{STAND_IN_PREFIX}{}", entity.id);
@@ -320,7 +319,7 @@ pub(super) fn validate(org: Transition<'_>, attachment: &Attachment) -> Result<(
 }
 
 fn check_search_right(state: &State, target: &ObjectId) -> Result<(), Rejection> {
-    if let Some(Stored::Credential(credential)) = state.get(target)
+    if let Some(Object::Credential(credential)) = state.get(target)
         && matches!(state.principal(&credential), Principal::EnforcementPoint { .. })
     {
         return Ok(());
@@ -331,14 +330,14 @@ fn check_search_right(state: &State, target: &ObjectId) -> Result<(), Rejection>
 }
 
 /// Rejects a user or an application whose ID or email address is another one's external ID.
-pub(super) fn check_identifiers(org: &OrgState, object: &Stored) -> Result<(), Rejection> {
+pub(super) fn check_identifiers(org: &OrgState, object: &Object) -> Result<(), Rejection> {
     if org.attachments.is_empty() {
         return Ok(());
     }
 
     let (id, email) = match object {
-        Stored::User(user) => (user.id.as_str(), user.more().email.as_deref()),
-        Stored::Application(application) => (application.id.as_str(), None),
+        Object::User(user) => (user.id.as_str(), user.more().email.as_deref()),
+        Object::Application(application) => (application.id.as_str(), None),
         _other => return Ok(()),
     };
     let own = object.id();

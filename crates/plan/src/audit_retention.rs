@@ -5,8 +5,8 @@ use std::sync::Arc;
 use bailiwick_model::audit_retention::{AuditRetention, Floor, Retention};
 use bailiwick_model::ids::Tick;
 use bailiwick_model::moment::moment;
+use bailiwick_model::object::Object;
 use bailiwick_model::outcome::{Rejection, RejectionCode};
-use bailiwick_model::stored::Stored;
 
 use super::draft::Draft;
 
@@ -54,5 +54,5 @@ pub(super) fn prune(draft: &mut Draft<'_>, floor: Floor, newest: Tick) -> Result
 
 fn put(draft: &mut Draft<'_>, value: Retention) {
     let meta = draft.new_meta();
-    draft.put(Stored::AuditRetention(Arc::new(AuditRetention { value, meta })));
+    draft.put(Object::AuditRetention(Arc::new(AuditRetention { value, meta })));
 }

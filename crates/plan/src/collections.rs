@@ -5,12 +5,12 @@ use std::collections::BTreeMap;
 
 use bailiwick_model::exclusion::Exclusions;
 use bailiwick_model::modules::CustomModules;
-use bailiwick_model::stored::{Attachment, AttachmentKind, AttachmentValue, Delta, Stored};
+use bailiwick_model::object::{Attachment, AttachmentKind, AttachmentValue, Delta, Object};
 
 /// Carries a change of exclusions or modules over to their current version: the entries that it
 /// leaves alone get their current values on both sides. Any other change is returned as it is.
-pub fn rebased(change: &Delta, current: Option<&Stored>) -> Delta {
-    let Some(attachment) = change.object().and_then(Stored::attachment) else {
+pub fn rebased(change: &Delta, current: Option<&Object>) -> Delta {
+    let Some(attachment) = change.object().and_then(Object::attachment) else {
         return change.clone();
     };
     let versions = [change.before.as_ref(), change.after.as_ref(), current];
@@ -27,32 +27,32 @@ pub fn rebased(change: &Delta, current: Option<&Stored>) -> Delta {
 }
 
 /// The exclusions in a stored object. Empty unless it is an attachment of them.
-pub(super) fn exclusions(object: Option<&Stored>) -> Exclusions {
-    match object.and_then(Stored::attachment).map(|attachment| &attachment.value) {
+pub(super) fn exclusions(object: Option<&Object>) -> Exclusions {
+    match object.and_then(Object::attachment).map(|attachment| &attachment.value) {
         Some(AttachmentValue::Exclusions(all)) => all.clone(),
         _other => Exclusions::new(),
     }
 }
 
 /// The custom modules in a stored object. Empty unless it is an attachment of them.
-pub(super) fn modules(object: Option<&Stored>) -> CustomModules {
-    match object.and_then(Stored::attachment).map(|attachment| &attachment.value) {
+pub(super) fn modules(object: Option<&Object>) -> CustomModules {
+    match object.and_then(Object::attachment).map(|attachment| &attachment.value) {
         Some(AttachmentValue::Modules(all)) => all.clone(),
         _other => CustomModules::new(),
     }
 }
 
 /// A version of an attachment with other exclusions; `None` if there are none.
-pub(super) fn of_exclusions(attachment: &Attachment, all: Exclusions) -> Option<Stored> {
+pub(super) fn of_exclusions(attachment: &Attachment, all: Exclusions) -> Option<Object> {
     (!all.is_empty()).then(|| with_value(attachment, AttachmentValue::Exclusions(all)))
 }
 
 /// A version of an attachment with other custom modules; `None` if there are none.
-pub(super) fn of_modules(attachment: &Attachment, all: CustomModules) -> Option<Stored> {
+pub(super) fn of_modules(attachment: &Attachment, all: CustomModules) -> Option<Object> {
     (!all.is_empty()).then(|| with_value(attachment, AttachmentValue::Modules(all)))
 }
 
-fn with_value(attachment: &Attachment, value: AttachmentValue) -> Stored {
+fn with_value(attachment: &Attachment, value: AttachmentValue) -> Object {
     Attachment { value, ..attachment.clone() }.into()
 }
 

@@ -7,9 +7,9 @@ use bailiwick_model::ids::{ObjectId, OrgCode, Revision};
 use bailiwick_model::limits::{ATTACHMENT_EDITS_MAX, COMPOUND_PARTS_MAX};
 use bailiwick_model::mutation::{Mutation, Nesting, Operation, Submission};
 use bailiwick_model::not_found;
+use bailiwick_model::object::{AttachmentEdit, AttachmentKind, Delta};
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::state::State;
-use bailiwick_model::stored::{AttachmentEdit, AttachmentKind, Delta};
 
 use super::draft::Draft;
 use super::{Origin, attachments, plan_with_origin};

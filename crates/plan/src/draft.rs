@@ -7,10 +7,9 @@ use std::sync::Arc;
 use bailiwick_model::erasure::Erasure;
 use bailiwick_model::ids::{ObjectId, OrgCode, Revision, Tick};
 use bailiwick_model::limits::REVERT_CHANGES_MAX;
-use bailiwick_model::object::Meta;
+use bailiwick_model::object::{Attachment, AttachmentValue, Delta, Meta, Object};
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::state::State;
-use bailiwick_model::stored::{Attachment, AttachmentValue, Delta, Stored};
 
 use super::Plan;
 
@@ -74,8 +73,8 @@ impl<'a> Draft<'a> {
     /// Adds or replaces an object. Does nothing if only its `Meta` differs. Settings that all have
     /// their defaults are removed instead, whichever command sets them. Otherwise two orgs with the
     /// same settings could differ in content.
-    pub(super) fn put(&mut self, mut object: Stored) {
-        if let Stored::Settings(settings) = &object
+    pub(super) fn put(&mut self, mut object: Object) {
+        if let Object::Settings(settings) = &object
             && settings.is_blank()
         {
             return self.remove(&object.id());
@@ -103,7 +102,7 @@ impl<'a> Draft<'a> {
         self.changes.insert(0, Delta { before: Some(before), after: Some(after) });
     }
 
-    fn stamp(&self, object: &mut Stored) {
+    fn stamp(&self, object: &mut Object) {
         let meta = object.meta_mut();
         meta.updated_by = self.author.clone();
         meta.updated_at = self.now;
@@ -126,7 +125,7 @@ impl<'a> Draft<'a> {
     }
 
     /// Adds or replaces an object, or removes it if there is none.
-    pub(super) fn put_or_remove(&mut self, id: &ObjectId, object: Option<Stored>) {
+    pub(super) fn put_or_remove(&mut self, id: &ObjectId, object: Option<Object>) {
         match object {
             Some(object) => self.put(object),
             None => self.remove(id),
@@ -135,7 +134,7 @@ impl<'a> Draft<'a> {
 
     /// Sets or removes objects, whatever the plan has done to them so far. An object that was
     /// already changed keeps its position among the changes.
-    pub(super) fn rewrite(&mut self, mut objects: BTreeMap<ObjectId, Option<Stored>>) {
+    pub(super) fn rewrite(&mut self, mut objects: BTreeMap<ObjectId, Option<Object>>) {
         let rewritten: BTreeSet<ObjectId> = objects.keys().cloned().collect();
         for change in self.take_changes() {
             let Some(id) = change.id().filter(|id| rewritten.contains(id)) else {

@@ -5,10 +5,9 @@ use std::sync::Arc;
 
 use bailiwick_model::erasure::{Erasure, Redactor};
 use bailiwick_model::ids::{ObjectId, OrgCode, UserId};
-use bailiwick_model::object::Tombstone;
+use bailiwick_model::object::{Object, Tombstone};
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::stored::Stored;
 
 use super::draft::Draft;
 use super::{Plan, org as org_of, removals};
@@ -52,7 +51,7 @@ pub(super) fn plan(draft: &mut Draft<'_>, code: &OrgCode, id: &UserId) -> Result
     // records.
     let what = org.org.erased_id(id);
     let meta = draft.new_meta();
-    draft.put(Stored::Tombstone(Arc::new(Tombstone { org: code.clone(), what, meta })));
+    draft.put(Object::Tombstone(Arc::new(Tombstone { org: code.clone(), what, meta })));
 
     draft.put(erasure.marker(draft.new_meta()));
     draft.erase(erasure);

@@ -13,13 +13,13 @@ use bailiwick_model::limits::{
     REQUEST_KEPT_MS, REQUEST_TRAVEL_MS, REQUESTS_KEPT_MAX, STAMP_BACK_MS,
 };
 use bailiwick_model::mutation::{Mutation, Submission};
+use bailiwick_model::object::Delta;
 use bailiwick_model::outcome::{
     AuditRow, Outcome, Recorded, Rejection, RejectionCode, few_warnings,
 };
 use bailiwick_model::schedule::author_of_run;
 use bailiwick_model::sign_in::changed_credential;
 use bailiwick_model::state::State;
-use bailiwick_model::stored::Delta;
 
 use crate::time::is_ahead;
 use crate::{Plan, erasure, plan_submission};

@@ -16,7 +16,6 @@ use bailiwick_model::object::*;
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::Place;
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::stored::{Delta, Grants, Stored};
 
 use super::access::{catalogue, controls, groups, hours, routes, rules, scopes};
 use super::identity::{applications, directories, followers, issuers};
@@ -42,11 +41,11 @@ pub(super) struct Transition<'a> {
 /// of the size of a large change.
 pub(super) fn places_rewritten(changes: &[Delta]) -> usize {
     let objects = changes.iter().flat_map(|change| change.before.iter().chain(&change.after));
-    let count_references = |object: &Stored| match object {
-        Stored::User(user) => user.more().places_named() + user.more().groups.len(),
-        Stored::UserGroup(group) => group.places_named(),
-        Stored::Attachment(attachment) => attachment.grants().places_named(),
-        Stored::Rule(rule) => rule.terms.at.len() + rule.terms.except.len(),
+    let count_references = |object: &Object| match object {
+        Object::User(user) => user.more().places_named() + user.more().groups.len(),
+        Object::UserGroup(group) => group.places_named(),
+        Object::Attachment(attachment) => attachment.grants().places_named(),
+        Object::Rule(rule) => rule.terms.at.len() + rule.terms.except.len(),
         _names_none => 0,
     };
     objects.map(count_references).sum()
@@ -55,7 +54,7 @@ pub(super) fn places_rewritten(changes: &[Delta]) -> usize {
 /// Rejects a plan if the state after it would break a rule.
 pub(super) fn check(before: &State, after: &State, changes: &[Delta]) -> Result<(), Rejection> {
     // The platform's catalogue renews the built-in groups of every org, and was checked as a whole.
-    if changes.iter().any(|change| matches!(change.after, Some(Stored::Platform(_)))) {
+    if changes.iter().any(|change| matches!(change.after, Some(Object::Platform(_)))) {
         return Ok(());
     }
 
@@ -96,24 +95,24 @@ fn may_lose_owner(state: &State, change: &Delta) -> bool {
     if state.replays_version_1() {
         return matches!(change.id(), Some(ObjectId::User(..)));
     }
-    matches!(&change.before, Some(Stored::User(user)) if user.user_type == UserType::Owner)
+    matches!(&change.before, Some(Object::User(user)) if user.user_type == UserType::Owner)
 }
 
 /// Whether a change can add to the scopes and rules that the members of user groups hold in total.
 fn may_add_to_members(change: &Delta) -> bool {
     match (&change.before, &change.after) {
-        (Some(Stored::User(old)), Some(Stored::User(new))) => {
+        (Some(Object::User(old)), Some(Object::User(new))) => {
             let had = &old.more().groups;
             let is_new = |group| had.binary_search_by(|had| had.group.cmp(group)).is_err();
             new.more().groups.iter().map(|membership| &membership.group).any(is_new)
         }
-        (None, Some(Stored::User(user))) => !user.more().groups.is_empty(),
-        (Some(Stored::Control(old)), Some(Stored::Control(new))) => old.scopes != new.scopes,
-        (Some(Stored::UserGroup(old)), Some(Stored::UserGroup(new))) => {
+        (None, Some(Object::User(user))) => !user.more().groups.is_empty(),
+        (Some(Object::Control(old)), Some(Object::Control(new))) => old.scopes != new.scopes,
+        (Some(Object::UserGroup(old)), Some(Object::UserGroup(new))) => {
             old.controls != new.controls
         }
-        (None, Some(Stored::UserGroup(group))) => !group.controls.is_empty(),
-        (_, Some(Stored::Rule(_))) => true,
+        (None, Some(Object::UserGroup(group))) => !group.controls.is_empty(),
+        (_, Some(Object::Rule(_))) => true,
         (_, Some(other)) => matches!(other.attached_grants(), Grants::PlacedMemberships(..)),
         (_, None) => false,
     }
@@ -122,9 +121,9 @@ fn may_add_to_members(change: &Delta) -> bool {
 /// The places that some changes remove.
 fn removed_places(changes: &[Delta]) -> BTreeSet<Place> {
     let places = removed_objects(changes).filter_map(|object| match object {
-        Stored::Zone(zone) => Some(Place::Zone(zone.code.clone())),
-        Stored::Concept(concept) => Some(Place::Concept(concept.code.clone())),
-        Stored::Store(store) => Some(Place::Store(store.code.clone())),
+        Object::Zone(zone) => Some(Place::Zone(zone.code.clone())),
+        Object::Concept(concept) => Some(Place::Concept(concept.code.clone())),
+        Object::Store(store) => Some(Place::Store(store.code.clone())),
         _other => None,
     });
     places.collect()
@@ -133,19 +132,19 @@ fn removed_places(changes: &[Delta]) -> BTreeSet<Place> {
 /// The users that some changes remove.
 fn removed_users(changes: &[Delta]) -> BTreeSet<&UserId> {
     let users = removed_objects(changes).filter_map(|object| match object {
-        Stored::User(user) => Some(&user.id),
+        Object::User(user) => Some(&user.id),
         _other => None,
     });
     users.collect()
 }
 
-fn removed_objects(changes: &[Delta]) -> impl Iterator<Item = &Stored> {
+fn removed_objects(changes: &[Delta]) -> impl Iterator<Item = &Object> {
     let removals = changes.iter().filter(|change| change.after.is_none());
     removals.filter_map(|change| change.before.as_ref())
 }
 
 fn writes_zone_or_concept(change: &Delta) -> bool {
-    matches!(change.after, Some(Stored::Zone(_) | Stored::Concept(_)))
+    matches!(change.after, Some(Object::Zone(_) | Object::Concept(_)))
 }
 
 fn check_text_field(field: &str, text: &str) -> Result<(), Rejection> {
@@ -169,7 +168,7 @@ impl TombstoneContext {
         let is_tombstone = |change: &Delta| {
             matches!(
                 (&change.before, &change.after),
-                (_, Some(Stored::Tombstone(_))) | (Some(Stored::Tombstone(_)), None)
+                (_, Some(Object::Tombstone(_))) | (Some(Object::Tombstone(_)), None)
             )
         };
         if !changes.iter().any(is_tombstone) {
@@ -228,15 +227,15 @@ impl<'a> Transition<'a> {
         match (&change.before, &change.after) {
             // Only their own mutations make these: undos and policy files refuse them.
             _ if change.marks_erasure() || change.changes_record() => Ok(()),
-            (_, Some(Stored::Attachment(attachment))) => attachments::validate(self, attachment),
+            (_, Some(Object::Attachment(attachment))) => attachments::validate(self, attachment),
             // An erasure retires a hash of the ID.
-            (None, Some(Stored::Tombstone(_))) if *erases_user => Ok(()),
-            (_, Some(Stored::Tombstone(retired))) if !removed_ids.contains(&*retired.what) => {
+            (None, Some(Object::Tombstone(_))) if *erases_user => Ok(()),
+            (_, Some(Object::Tombstone(retired))) if !removed_ids.contains(&*retired.what) => {
                 let message =
                     format!("ID `{}` can be retired only when its object is removed", retired.what);
                 Err(Rejection::new(RejectionCode::NotUndoable, message))
             }
-            (Some(Stored::Tombstone(retired)), None) if !created_ids.contains(&*retired.what) => {
+            (Some(Object::Tombstone(retired)), None) if !created_ids.contains(&*retired.what) => {
                 let message = format!(
                     "ID `{}` is permanently retired: its object cannot be restored",
                     retired.what
@@ -272,8 +271,8 @@ impl<'a> Transition<'a> {
     /// about.
     fn check_alone(self, change: &Delta) -> Result<(), Rejection> {
         match (&change.before, &change.after) {
-            (_, Some(Stored::Attachment(attachment))) => attachments::validate(self, attachment),
-            (_, Some(Stored::Org(org))) => {
+            (_, Some(Object::Attachment(attachment))) => attachments::validate(self, attachment),
+            (_, Some(Object::Org(org))) => {
                 groups::check_allocatable(self.new, org.default_group.as_ref())
             }
             (before, Some(object)) => {
@@ -287,7 +286,7 @@ impl<'a> Transition<'a> {
     }
 
     /// Checks an object that is created or changed.
-    fn check_written(self, before: Option<&Stored>, object: &Stored) -> Result<(), Rejection> {
+    fn check_written(self, before: Option<&Object>, object: &Object) -> Result<(), Rejection> {
         if before.is_none() {
             removals::check_not_retired(self.new, &object.id())?;
             names::check_new(self.old, &self.after.platform, object)?;
@@ -296,62 +295,62 @@ impl<'a> Transition<'a> {
         attachments::check_identifiers(self.new, object)
     }
 
-    fn check_content(self, object: &Stored) -> Result<(), Rejection> {
+    fn check_content(self, object: &Object) -> Result<(), Rejection> {
         match object {
-            Stored::Store(store) => self.check_store(store),
-            Stored::Till(till) if !self.new.stores.contains_key(&till.store) => {
+            Object::Store(store) => self.check_store(store),
+            Object::Till(till) if !self.new.stores.contains_key(&till.store) => {
                 Err(not_found::store(&till.store))
             }
-            Stored::Group(group) => {
+            Object::Group(group) => {
                 check_text_field("description", &group.description)?;
                 groups::validate(self, group)
             }
-            Stored::Resource(resource) => check_text_field("description", &resource.description),
-            Stored::Endpoint(endpoint) => self.check_endpoint(endpoint),
-            Stored::Scope(scope) => {
+            Object::Resource(resource) => check_text_field("description", &resource.description),
+            Object::Endpoint(endpoint) => self.check_endpoint(endpoint),
+            Object::Scope(scope) => {
                 check_text_field("description", &scope.description)?;
                 scopes::validate(self, scope)
             }
-            Stored::Entity(entity) => scopes::validate_entity(self, entity),
-            Stored::Control(control) => {
+            Object::Entity(entity) => scopes::validate_entity(self, entity),
+            Object::Control(control) => {
                 check_text_field("description", &control.description)?;
                 controls::validate(self, control)
             }
-            Stored::UserGroup(group) => {
+            Object::UserGroup(group) => {
                 check_text_field("description", &group.description)?;
                 user_groups::validate(self, group)
             }
-            Stored::User(user) => users::validate(self, user),
-            Stored::Rule(rule) => rules::validate(self, rule),
-            Stored::Hours(entry) => hours::validate(self, entry),
-            Stored::Set(set) => {
+            Object::User(user) => users::validate(self, user),
+            Object::Rule(rule) => rules::validate(self, rule),
+            Object::Hours(entry) => hours::validate(self, entry),
+            Object::Set(set) => {
                 check_text_field("description", &set.description)?;
                 sets::validate(self, set)
             }
-            Stored::Role(role) => {
+            Object::Role(role) => {
                 check_text_field("description", &role.description)?;
                 roles::validate(self, role)
             }
-            Stored::Application(application) => {
+            Object::Application(application) => {
                 check_text_field("source", application.source.as_deref().unwrap_or_default())?;
                 applications::validate(self, application)
             }
-            Stored::Settings(settings) => self.check_settings(settings),
-            Stored::Org(_)
-            | Stored::Zone(_)
-            | Stored::Concept(_)
-            | Stored::Till(_)
-            | Stored::Tombstone(_)
-            | Stored::Attachment(_)
-            | Stored::Record(_)
-            | Stored::Erasure(_)
-            | Stored::AuditRetention(_)
-            | Stored::Cluster(_)
-            | Stored::Override(_)
-            | Stored::Platform(_)
-            | Stored::Clock(_)
-            | Stored::Proposal(_)
-            | Stored::Credential(_) => Ok(()),
+            Object::Settings(settings) => self.check_settings(settings),
+            Object::Org(_)
+            | Object::Zone(_)
+            | Object::Concept(_)
+            | Object::Till(_)
+            | Object::Tombstone(_)
+            | Object::Attachment(_)
+            | Object::Record(_)
+            | Object::Erasure(_)
+            | Object::AuditRetention(_)
+            | Object::Cluster(_)
+            | Object::Override(_)
+            | Object::Platform(_)
+            | Object::Clock(_)
+            | Object::Proposal(_)
+            | Object::Credential(_) => Ok(()),
         }
     }
 
@@ -391,38 +390,38 @@ impl<'a> Transition<'a> {
     }
 
     /// Checks that nothing refers to a removed object.
-    fn check_removed(self, object: &Stored) -> Result<(), Rejection> {
+    fn check_removed(self, object: &Object) -> Result<(), Rejection> {
         let new = self.new;
         match object {
-            Stored::Zone(o) => removals::check_zone_unused(new, &o.code),
-            Stored::Concept(o) => removals::check_concept_unused(new, &o.code),
-            Stored::Store(o) => removals::check_store_unused(new, &o.code),
-            Stored::Resource(o) => removals::check_resource_unused(new, &o.id),
-            Stored::Group(o) => groups::check_removable(new, o),
-            Stored::Set(o) => sets::check_unassigned(new, o),
-            Stored::Control(o) => controls::check_unassigned(new, &o.id),
-            Stored::UserGroup(o) => user_groups::check_unused(new, &o.id),
-            Stored::Role(o) => roles::check_unassigned(new, &o.id),
-            Stored::Application(o) => applications::check_no_keys(self.after, new, &o.id),
+            Object::Zone(o) => removals::check_zone_unused(new, &o.code),
+            Object::Concept(o) => removals::check_concept_unused(new, &o.code),
+            Object::Store(o) => removals::check_store_unused(new, &o.code),
+            Object::Resource(o) => removals::check_resource_unused(new, &o.id),
+            Object::Group(o) => groups::check_removable(new, o),
+            Object::Set(o) => sets::check_unassigned(new, o),
+            Object::Control(o) => controls::check_unassigned(new, &o.id),
+            Object::UserGroup(o) => user_groups::check_unused(new, &o.id),
+            Object::Role(o) => roles::check_unassigned(new, &o.id),
+            Object::Application(o) => applications::check_no_keys(self.after, new, &o.id),
             // `check` looks for the references to these once, for the whole plan.
-            Stored::User(_) | Stored::Scope(_) | Stored::Entity(_) => Ok(()),
-            Stored::Tombstone(_)
-            | Stored::Attachment(_)
-            | Stored::Record(_)
-            | Stored::Erasure(_)
-            | Stored::Till(_)
-            | Stored::AuditRetention(_)
-            | Stored::Endpoint(_)
-            | Stored::Rule(_)
-            | Stored::Hours(_)
-            | Stored::Org(_)
-            | Stored::Cluster(_)
-            | Stored::Override(_)
-            | Stored::Settings(_)
-            | Stored::Platform(_)
-            | Stored::Clock(_)
-            | Stored::Proposal(_)
-            | Stored::Credential(_) => Ok(()),
+            Object::User(_) | Object::Scope(_) | Object::Entity(_) => Ok(()),
+            Object::Tombstone(_)
+            | Object::Attachment(_)
+            | Object::Record(_)
+            | Object::Erasure(_)
+            | Object::Till(_)
+            | Object::AuditRetention(_)
+            | Object::Endpoint(_)
+            | Object::Rule(_)
+            | Object::Hours(_)
+            | Object::Org(_)
+            | Object::Cluster(_)
+            | Object::Override(_)
+            | Object::Settings(_)
+            | Object::Platform(_)
+            | Object::Clock(_)
+            | Object::Proposal(_)
+            | Object::Credential(_) => Ok(()),
         }
     }
 }

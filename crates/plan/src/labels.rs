@@ -3,10 +3,9 @@
 use bailiwick_model::ids::{ObjectId, OrgCode};
 use bailiwick_model::labels::{LabelEdits, Labels, edited, size_in_bytes};
 use bailiwick_model::limits::{LABELS_BYTES_MAX, LABELS_MAX};
-use bailiwick_model::object::Meta;
+use bailiwick_model::object::{Attachment, AttachmentKind, AttachmentValue, Meta, Object};
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::state::State;
-use bailiwick_model::stored::{Attachment, AttachmentKind, AttachmentValue, Stored};
 
 /// Applies edits to the labels of a store in a scratch state.
 pub(super) fn edit(
@@ -30,7 +29,7 @@ pub(super) fn to_stored(
     target: &ObjectId,
     labels: Labels,
     meta: Meta,
-) -> Option<Stored> {
+) -> Option<Object> {
     (!labels.is_empty()).then(|| {
         let value = AttachmentValue::Labels(labels);
         Attachment { org: org.clone(), target: target.clone(), value, meta }.into()
@@ -38,7 +37,7 @@ pub(super) fn to_stored(
 }
 
 /// The labels in a stored object. Empty unless it is a store's attachment of them.
-pub(super) fn stored_labels(object: Option<&Stored>) -> Labels {
+pub(super) fn stored_labels(object: Option<&Object>) -> Labels {
     object.and_then(|object| object.attachment()?.labels()).cloned().unwrap_or_default()
 }
 

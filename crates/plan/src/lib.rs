@@ -46,10 +46,9 @@ use bailiwick_model::erasure::Erasure;
 use bailiwick_model::ids::{ObjectId, OrgCode, Revision, Tick};
 use bailiwick_model::mutation::{Mutation, Sender, Submission};
 use bailiwick_model::name::check_text;
-use bailiwick_model::object::Proposal;
+use bailiwick_model::object::{Delta, Proposal};
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::stored::Delta;
 pub use bailiwick_model::version::RULES;
 use bailiwick_model::{codec, not_found};
 

@@ -8,14 +8,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use bailiwick_model::ids::BadId;
 use bailiwick_model::limits::CODE_CHARS_MAX;
 use bailiwick_model::name::{Name, confusable, fold, is_visible, lookup_keys};
-use bailiwick_model::object::GroupKind;
+use bailiwick_model::object::{Delta, GroupKind, Object};
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::platform::Platform;
 use bailiwick_model::state::{
     APPLICATION, CONTROL, EMAIL, GROUP, OrgState, ROLE, SET, State, USER_GROUP, shown_name,
     unique_name,
 };
-use bailiwick_model::stored::{Delta, Stored};
 
 /// The highest number at the end of an id.
 const NUMBER_MAX: u32 = 99_999;
@@ -223,12 +222,12 @@ fn is_held(org: &OrgState, kind: &str, id: &str) -> bool {
 pub(super) fn check_new(
     before: &OrgState,
     platform: &Platform,
-    object: &Stored,
+    object: &Object,
 ) -> Result<(), Rejection> {
     let (kind, id, is_predefined) = match object {
-        Stored::Set(o) => (SET, o.id.as_str(), platform.set(o.id.as_str()).is_some()),
-        Stored::Role(o) => (ROLE, o.id.as_str(), platform.role(o.id.as_str()).is_some()),
-        Stored::Control(o) => (CONTROL, o.id.as_str(), platform.control(o.id.as_str()).is_some()),
+        Object::Set(o) => (SET, o.id.as_str(), platform.set(o.id.as_str()).is_some()),
+        Object::Role(o) => (ROLE, o.id.as_str(), platform.role(o.id.as_str()).is_some()),
+        Object::Control(o) => (CONTROL, o.id.as_str(), platform.control(o.id.as_str()).is_some()),
         _never_dropped => return Ok(()),
     };
     if is_predefined || !is_held(before, kind, id) {
@@ -275,7 +274,7 @@ pub(super) fn check(after: &State, changes: &[Delta]) -> Result<(), Rejection> {
     Ok(())
 }
 
-fn check_not_blank(before: Option<&Stored>, object: &Stored) -> Result<(), Rejection> {
+fn check_not_blank(before: Option<&Object>, object: &Object) -> Result<(), Rejection> {
     let Some(name) = shown_name(object) else { return Ok(()) };
     if before.and_then(shown_name) == Some(name) || is_visible(name.as_str()) {
         return Ok(());

@@ -14,7 +14,6 @@ use bailiwick_model::object::*;
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::Bounds;
 use bailiwick_model::state::{State, bounds_of};
-use bailiwick_model::stored::{Delta, Stored};
 use itertools::Itertools;
 
 use super::draft::Draft;
@@ -22,7 +21,7 @@ use super::{collections, removals};
 use crate::access::limits;
 
 /// Adds the changes to the draft. `retires` selects the removed objects whose IDs are retired.
-pub(super) fn put(draft: &mut Draft<'_>, changes: &[Delta], retires: impl Fn(&Stored) -> bool) {
+pub(super) fn put(draft: &mut Draft<'_>, changes: &[Delta], retires: impl Fn(&Object) -> bool) {
     for change in changes {
         let current = change.id().and_then(|id| draft.state.get(&id));
         let change = collections::rebased(change, current.as_ref());
@@ -93,12 +92,12 @@ pub(super) fn check_unchanged(
     Rejection::new(RejectionCode::Conflict, message).if_any(changed.unique())
 }
 
-fn has_changed(current: Option<Stored>, change: &Delta) -> bool {
+fn has_changed(current: Option<Object>, change: &Delta) -> bool {
     let expected = collections::rebased(change, current.as_ref()).before;
     current.map(without_meta) != expected.map(without_meta)
 }
 
-fn without_meta(mut object: Stored) -> Stored {
+fn without_meta(mut object: Object) -> Object {
     *object.meta_mut() = Meta::default();
     object
 }
@@ -162,11 +161,11 @@ pub(super) fn list_items(items: impl IntoIterator<Item = impl ToString>) -> Stri
 /// That ends break-glass just as allocating a group does.
 pub(super) fn stores_ending_break_glass(changes: &[Delta]) -> BTreeSet<&StoreCode> {
     let stores = changes.iter().filter_map(|change| match (&change.before, &change.after) {
-        (Some(Stored::Store(old)), Some(Stored::Store(new))) => {
+        (Some(Object::Store(old)), Some(Object::Store(new))) => {
             (old.group != new.group || old.observe != new.observe).then_some(&old.code)
         }
-        (Some(Stored::Store(removed)), None) => Some(&removed.code),
-        (Some(Stored::Override(removed)), None) => Some(&removed.store),
+        (Some(Object::Store(removed)), None) => Some(&removed.code),
+        (Some(Object::Override(removed)), None) => Some(&removed.store),
         _other => None,
     });
     stores.collect()

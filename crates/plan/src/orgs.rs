@@ -12,7 +12,6 @@ use bailiwick_model::object::*;
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::{Bounds, Place};
 use bailiwick_model::state::State;
-use bailiwick_model::stored::Stored;
 
 use super::draft::Draft;
 use super::identity::credentials::{is_open_invitation, put_revoked};
@@ -34,14 +33,14 @@ pub(super) fn init_cluster(
     }
 
     let meta = draft.new_meta();
-    draft.put(Stored::Cluster(Arc::new(Cluster {
+    draft.put(Object::Cluster(Arc::new(Cluster {
         id: cluster.clone(),
         incarnation: 1,
         catalogue: catalogue::VERSION,
         meta,
         retired_nodes: Vec::new(),
     })));
-    draft.put(Stored::Platform(Arc::new(Platform {
+    draft.put(Object::Platform(Arc::new(Platform {
         meta: draft.new_meta_by(catalogue::VENDOR.into()),
         ..catalogue::authored()
     })));
@@ -52,7 +51,7 @@ pub(super) fn init_cluster(
 fn put_operator(draft: &mut Draft<'_>, id: &str, label: &str, secret: &Secret) {
     let meta = draft.new_meta();
     if let (Ok(id), Ok(label)) = (id.parse(), label.parse()) {
-        draft.put(Stored::Credential(Arc::new(Credential {
+        draft.put(Object::Credential(Arc::new(Credential {
             id,
             label,
             kind: CredentialKind::Operator,
@@ -77,7 +76,7 @@ pub(super) fn restore_cluster(
     // The incarnation is made from a clock, which may be behind.
     let incarnation = incarnation.max(cluster.incarnation.saturating_add(1));
     let retired: BTreeSet<u64> = retired_nodes.iter().copied().collect();
-    draft.put(Stored::Cluster(Arc::new(Cluster {
+    draft.put(Object::Cluster(Arc::new(Cluster {
         incarnation,
         retired_nodes: retired.into_iter().collect(),
         ..cluster.clone()
@@ -127,7 +126,7 @@ pub(super) fn create(
     }
 
     let meta = draft.new_meta();
-    draft.put(Stored::Org(Arc::new(Org {
+    draft.put(Object::Org(Arc::new(Org {
         org: org.clone(),
         name: name.clone(),
         active: true,
@@ -138,10 +137,10 @@ pub(super) fn create(
 
     let vendor_meta = draft.new_meta_by(catalogue::VENDOR.into());
     for group in catalogue::groups_of(&draft.state.platform, org, &vendor_meta) {
-        draft.put(Stored::Group(Arc::new(group)));
+        draft.put(Object::Group(Arc::new(group)));
     }
 
-    draft.put(Stored::User(Arc::new(User {
+    draft.put(Object::User(Arc::new(User {
         org: org.clone(),
         id: owner.clone(),
         name: owner_name.clone(),
@@ -156,7 +155,7 @@ pub(super) fn create(
 pub(super) fn edit(draft: &mut Draft<'_>, org: &OrgCode, name: &Name) -> Result<(), Rejection> {
     let mut record = (*org_of(draft.state, org)?.org).clone();
     record.name = name.clone();
-    draft.put(Stored::Org(Arc::new(record)));
+    draft.put(Object::Org(Arc::new(record)));
     Ok(())
 }
 
@@ -178,7 +177,7 @@ pub(super) fn set_default(
         }
         None => None,
     };
-    draft.put(Stored::Org(Arc::new(record)));
+    draft.put(Object::Org(Arc::new(record)));
     Ok(())
 }
 
@@ -195,36 +194,36 @@ pub(super) fn set_active(
 
     let object = match (target, draft.state.get(target)) {
         (ObjectId::Org(org), None) => return Err(not_found::org(org)),
-        (ObjectId::Org(_), Some(Stored::Org(o))) => {
-            Stored::Org(Arc::new(Org { active, ..(*o).clone() }))
+        (ObjectId::Org(_), Some(Object::Org(o))) => {
+            Object::Org(Arc::new(Org { active, ..(*o).clone() }))
         }
         (ObjectId::Zone(_, code), None) => {
             return Err(not_found::place(&Place::Zone(code.clone())));
         }
-        (ObjectId::Zone(..), Some(Stored::Zone(o))) => {
-            Stored::Zone(Arc::new(Zone { suspended: !active, ..(*o).clone() }))
+        (ObjectId::Zone(..), Some(Object::Zone(o))) => {
+            Object::Zone(Arc::new(Zone { suspended: !active, ..(*o).clone() }))
         }
         (ObjectId::Concept(_, code), None) => {
             return Err(not_found::place(&Place::Concept(code.clone())));
         }
-        (ObjectId::Concept(..), Some(Stored::Concept(o))) => {
-            Stored::Concept(Arc::new(Concept { suspended: !active, ..(*o).clone() }))
+        (ObjectId::Concept(..), Some(Object::Concept(o))) => {
+            Object::Concept(Arc::new(Concept { suspended: !active, ..(*o).clone() }))
         }
         (ObjectId::Store(_, code), None) => return Err(not_found::store(code)),
-        (ObjectId::Store(..), Some(Stored::Store(o))) => {
-            Stored::Store(Arc::new(Store { active, ..(*o).clone() }))
+        (ObjectId::Store(..), Some(Object::Store(o))) => {
+            Object::Store(Arc::new(Store { active, ..(*o).clone() }))
         }
         (ObjectId::Till(_, store, code), None) => return Err(not_found::till(store, code)),
-        (ObjectId::Till(..), Some(Stored::Till(o))) => {
-            Stored::Till(Arc::new(Till { active, ..(*o).clone() }))
+        (ObjectId::Till(..), Some(Object::Till(o))) => {
+            Object::Till(Arc::new(Till { active, ..(*o).clone() }))
         }
         (ObjectId::User(_, user), None) => return Err(not_found::user(user)),
-        (ObjectId::User(..), Some(Stored::User(o))) => {
-            Stored::User(Arc::new(User { active, ..(*o).clone() }))
+        (ObjectId::User(..), Some(Object::User(o))) => {
+            Object::User(Arc::new(User { active, ..(*o).clone() }))
         }
         (ObjectId::Application(_, id), None) => return Err(not_found::application(id)),
-        (ObjectId::Application(..), Some(Stored::Application(o))) => {
-            Stored::Application(Arc::new(Application { active, ..(*o).clone() }))
+        (ObjectId::Application(..), Some(Object::Application(o))) => {
+            Object::Application(Arc::new(Application { active, ..(*o).clone() }))
         }
         (other, _) => {
             return Err(Rejection::new(
@@ -246,7 +245,7 @@ pub(super) fn retire_node(draft: &mut Draft<'_>, node: u64) -> Result<(), Reject
     if let Err(at) = record.retired_nodes.binary_search(&node) {
         record.retired_nodes.insert(at, node);
     }
-    draft.put(Stored::Cluster(Arc::new(record)));
+    draft.put(Object::Cluster(Arc::new(record)));
     Ok(())
 }
 
@@ -262,7 +261,7 @@ pub(super) fn set_stores_active(
 
     let codes: BTreeSet<&StoreCode> = stores.iter().collect();
     for store in codes.into_iter().filter_map(|code| state.stores.get(code)) {
-        draft.put(Stored::Store(Arc::new(Store { active, ..(**store).clone() })));
+        draft.put(Object::Store(Arc::new(Store { active, ..(**store).clone() })));
     }
     Ok(())
 }

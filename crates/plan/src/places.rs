@@ -10,7 +10,6 @@ use bailiwick_model::ids::*;
 use bailiwick_model::name::Name;
 use bailiwick_model::object::*;
 use bailiwick_model::outcome::{Rejection, RejectionCode};
-use bailiwick_model::stored::Stored;
 
 use super::draft::Draft;
 use super::rows::TreeRow;
@@ -78,7 +77,7 @@ pub(super) fn put_stores(
         row.zone.clone().apply(&mut store.zone);
         row.concept.clone().apply(&mut store.concept);
         put_details(&mut store, row);
-        draft.put(Stored::Store(Arc::new(store)));
+        draft.put(Object::Store(Arc::new(store)));
     }
 
     if state.org.default_group.is_none() && draft.state.expects_default_group(state) {
@@ -162,7 +161,7 @@ pub(super) fn put_tills(
             },
         };
         row.name.clone().apply(&mut till.name);
-        draft.put(Stored::Till(Arc::new(till)));
+        draft.put(Object::Till(Arc::new(till)));
     }
     Ok(())
 }

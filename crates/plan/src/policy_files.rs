@@ -8,7 +8,6 @@ use bailiwick_model::mutation::Mutation;
 use bailiwick_model::object::*;
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::state::State;
-use bailiwick_model::stored::{Delta, Stored};
 
 use super::access::limits;
 use super::draft::Draft;
@@ -50,7 +49,7 @@ pub(super) fn apply(
     warn_of_credentials(draft, changes, &revoked);
     warn_of_elapsed_bounds(draft, changes);
     for credential in revoked {
-        draft.put(Stored::Credential(credential));
+        draft.put(Object::Credential(credential));
     }
     Ok(())
 }
@@ -59,26 +58,26 @@ fn created_tills(changes: &[Delta]) -> BTreeSet<&TillCode> {
     changes
         .iter()
         .filter_map(|change| match (&change.before, &change.after) {
-            (None, Some(Stored::Till(till))) => Some(&till.code),
+            (None, Some(Object::Till(till))) => Some(&till.code),
             _other => None,
         })
         .collect()
 }
 
 /// Whether removing an object retires its ID.
-fn retires_id(removed: &Stored, created_tills: &BTreeSet<&TillCode>) -> bool {
+fn retires_id(removed: &Object, created_tills: &BTreeSet<&TillCode>) -> bool {
     match removed {
         // Nothing refers to these after their removal.
-        Stored::Resource(_)
-        | Stored::Endpoint(_)
-        | Stored::Group(_)
-        | Stored::Settings(_)
-        | Stored::Override(_)
-        | Stored::Attachment(_)
-        | Stored::Rule(_)
-        | Stored::Hours(_) => false,
+        Object::Resource(_)
+        | Object::Endpoint(_)
+        | Object::Group(_)
+        | Object::Settings(_)
+        | Object::Override(_)
+        | Object::Attachment(_)
+        | Object::Rule(_)
+        | Object::Hours(_) => false,
         // A till that only moves to another store may come back, as after `till move`.
-        Stored::Till(till) => !created_tills.contains(&till.code),
+        Object::Till(till) => !created_tills.contains(&till.code),
         _other => true,
     }
 }
@@ -128,7 +127,7 @@ fn warn_of_credentials(draft: &mut Draft<'_>, changes: &[Delta], revoked: &[Arc<
     let new_applications: Vec<&str> = changes
         .iter()
         .filter_map(|change| match (&change.before, &change.after) {
-            (None, Some(Stored::Application(application))) => Some(application.id.as_str()),
+            (None, Some(Object::Application(application))) => Some(application.id.as_str()),
             _other => None,
         })
         .collect();
@@ -143,44 +142,44 @@ fn warn_of_credentials(draft: &mut Draft<'_>, changes: &[Delta], revoked: &[Arc<
 fn check_allowed_in_file(change: &Delta) -> Result<(), Rejection> {
     let is_edit = change.before.is_some() && change.after.is_some();
     match change.after.as_ref().or(change.before.as_ref()) {
-        Some(Stored::Org(_)) if is_edit => Ok(()),
+        Some(Object::Org(_)) if is_edit => Ok(()),
         // The file describes the store with the group from break-glass, so the group stays and
         // break-glass ends.
-        Some(Stored::Override(_)) if change.after.is_none() => Ok(()),
+        Some(Object::Override(_)) if change.after.is_none() => Ok(()),
         Some(
-            Stored::Zone(_)
-            | Stored::Concept(_)
-            | Stored::Store(_)
-            | Stored::Till(_)
-            | Stored::Resource(_)
-            | Stored::Endpoint(_)
-            | Stored::Group(_)
-            | Stored::User(_)
-            | Stored::Scope(_)
-            | Stored::Entity(_)
-            | Stored::Control(_)
-            | Stored::UserGroup(_)
-            | Stored::Set(_)
-            | Stored::Role(_)
-            | Stored::Application(_)
-            | Stored::Rule(_)
-            | Stored::Hours(_)
-            | Stored::Settings(_),
+            Object::Zone(_)
+            | Object::Concept(_)
+            | Object::Store(_)
+            | Object::Till(_)
+            | Object::Resource(_)
+            | Object::Endpoint(_)
+            | Object::Group(_)
+            | Object::User(_)
+            | Object::Scope(_)
+            | Object::Entity(_)
+            | Object::Control(_)
+            | Object::UserGroup(_)
+            | Object::Set(_)
+            | Object::Role(_)
+            | Object::Application(_)
+            | Object::Rule(_)
+            | Object::Hours(_)
+            | Object::Settings(_),
         ) => Ok(()),
-        Some(Stored::Attachment(_)) if !change.is_internal() => Ok(()),
+        Some(Object::Attachment(_)) if !change.is_internal() => Ok(()),
         Some(
-            other @ (Stored::Org(_)
-            | Stored::Cluster(_)
-            | Stored::Credential(_)
-            | Stored::Tombstone(_)
-            | Stored::Attachment(_)
-            | Stored::Record(_)
-            | Stored::Erasure(_)
-            | Stored::AuditRetention(_)
-            | Stored::Override(_)
-            | Stored::Platform(_)
-            | Stored::Clock(_)
-            | Stored::Proposal(_)),
+            other @ (Object::Org(_)
+            | Object::Cluster(_)
+            | Object::Credential(_)
+            | Object::Tombstone(_)
+            | Object::Attachment(_)
+            | Object::Record(_)
+            | Object::Erasure(_)
+            | Object::AuditRetention(_)
+            | Object::Override(_)
+            | Object::Platform(_)
+            | Object::Clock(_)
+            | Object::Proposal(_)),
         ) => Err(Rejection::new(
             RejectionCode::WrongKind,
             format!("`{}` cannot be set by a policy file", other.id()),

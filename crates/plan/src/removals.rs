@@ -11,7 +11,6 @@ use bailiwick_model::object::*;
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::Place;
 use bailiwick_model::state::OrgState;
-use bailiwick_model::stored::Stored;
 
 use super::access::{hours, rules};
 use super::draft::Draft;
@@ -149,13 +148,13 @@ fn forget_place(draft: &mut Draft<'_>, org: &OrgState, place: &Place) {
         more.sets.iter_mut().for_each(|grant| grant.places.retain(|other| other != place));
         more.sets.retain(|grant| !grant.places.is_empty());
         more.sets.sort();
-        draft.put(Stored::User(Arc::new(user.with_more(more))));
+        draft.put(Object::User(Arc::new(user.with_more(more))));
     }
 
     for group in groups {
         let controls = group.controls.iter().filter_map(|grant| without_place(grant, place));
         let controls = Arc::new(controls.collect());
-        draft.put(Stored::UserGroup(Arc::new(UserGroup { controls, ..(**group).clone() })));
+        draft.put(Object::UserGroup(Arc::new(UserGroup { controls, ..(**group).clone() })));
     }
 }
 
@@ -297,7 +296,7 @@ pub(super) fn retire(draft: &mut Draft<'_>, id: &ObjectId) {
     if let Some(org) = id.org() {
         let retired =
             Tombstone { org: org.clone(), what: id.to_string().into(), meta: draft.new_meta() };
-        draft.put(Stored::Tombstone(Arc::new(retired)));
+        draft.put(Object::Tombstone(Arc::new(retired)));
     }
 }
 
@@ -352,7 +351,7 @@ pub(super) fn move_till(
 
     draft.read(ObjectId::Store(org.clone(), to.clone()));
     draft.remove(&ObjectId::Till(org.clone(), store.clone(), till.clone()));
-    draft.put(Stored::Till(Arc::new(Till {
+    draft.put(Object::Till(Arc::new(Till {
         store: to.clone(),
         meta: draft.new_meta(),
         ..(**record).clone()

@@ -14,7 +14,6 @@ use bailiwick_model::limits::{BREAK_GLASS_MS_MAX, REQUEST_AHEAD_MS, TICK_EXPIRIE
 use bailiwick_model::moment::moment;
 use bailiwick_model::object::*;
 use bailiwick_model::outcome::{Rejection, RejectionCode};
-use bailiwick_model::stored::Stored;
 
 use super::access::groups;
 use super::draft::Draft;
@@ -41,10 +40,10 @@ pub(super) fn tick(draft: &mut Draft<'_>, to: Tick) {
 
     // Other objects compare their time limits with the clock, so only break-glass allocations,
     // proposals and users with temporary places need a change.
-    let mut expired: Vec<Stored> = flipping.iter().filter_map(|id| draft.state.get(id)).collect();
+    let mut expired: Vec<Object> = flipping.iter().filter_map(|id| draft.state.get(id)).collect();
     expired.retain(|object| match object {
-        Stored::Override(allocation) => allocation.until <= to,
-        Stored::Proposal(proposal) => proposal.until <= to,
+        Object::Override(allocation) => allocation.until <= to,
+        Object::Proposal(proposal) => proposal.until <= to,
         _other => false,
     });
     let room = TICK_EXPIRIES_MAX.saturating_sub(expired.len());
@@ -55,18 +54,18 @@ pub(super) fn tick(draft: &mut Draft<'_>, to: Tick) {
     if is_too_large && !draft.state.replays_version_1() {
         expired.truncate(TICK_EXPIRIES_MAX);
     } else {
-        draft.put(Stored::Clock(Arc::new(Clock { tick: to, meta: draft.new_meta() })));
+        draft.put(Object::Clock(Arc::new(Clock { tick: to, meta: draft.new_meta() })));
     }
 
     for object in expired {
-        if let Stored::Override(allocation) = &object {
+        if let Object::Override(allocation) = &object {
             restore_allocation(draft, allocation);
         }
         draft.remove(&object.id());
     }
     for (user, temporary) in users {
         temporary_places::put(draft, &user, temporary);
-        draft.put(Stored::User(Arc::new(user)));
+        draft.put(Object::User(Arc::new(user)));
     }
 }
 
@@ -80,7 +79,7 @@ fn restore_allocation(draft: &mut Draft<'_>, ended: &Override) {
     }
 
     let (group, observe) = org.group_after_break_glass(store);
-    draft.put(Stored::Store(Arc::new(Store { group, observe, ..(**store).clone() })));
+    draft.put(Object::Store(Arc::new(Store { group, observe, ..(**store).clone() })));
 }
 
 /// Allocates a group to stores at once, for a while and for a reason.
@@ -157,8 +156,8 @@ fn allocate_until(
         meta: draft.new_meta(),
     };
     let store = Store { group: Some(group.clone()), observe: false, ..store.clone() };
-    draft.put(Stored::Store(Arc::new(store)));
-    draft.put(Stored::Override(Arc::new(record)));
+    draft.put(Object::Store(Arc::new(store)));
+    draft.put(Object::Override(Arc::new(record)));
     Ok(())
 }
 

@@ -3,8 +3,8 @@
 //! Version 1 rejects every later command without this gate. `codec::decode` leaves such a command
 //! wrapped in an `Apply` of an object that no policy file may contain.
 
+use bailiwick_model::object::Delta;
 use bailiwick_model::outcome::Rejection;
-use bailiwick_model::stored::Delta;
 use bailiwick_model::version::ClusterVersion;
 
 /// Rejects changes that leave an object which needs a newer version than the cluster's.
@@ -20,11 +20,10 @@ mod tests {
     use super::*;
     use bailiwick_model::command::Command;
     use bailiwick_model::ids::{OrgCode, RequestId, Revision, Tick};
-    use bailiwick_model::object::{Meta, Proposal};
-    use bailiwick_model::stored::Stored;
+    use bailiwick_model::object::{Meta, Object, Proposal};
 
     fn created(proposal: Proposal) -> Delta {
-        Delta { before: None, after: Some(Stored::Proposal(Arc::new(proposal))) }
+        Delta { before: None, after: Some(Object::Proposal(Arc::new(proposal))) }
     }
 
     #[test]

@@ -11,8 +11,8 @@ use bailiwick_decide::authority::out_of_reach;
 use bailiwick_model::command::Actor;
 use bailiwick_model::local_limits::written_changes;
 use bailiwick_model::mutation::{Mutation, Submission};
+use bailiwick_model::object::Delta;
 use bailiwick_model::state::State;
-use bailiwick_model::stored::Delta;
 
 use super::access::{action_tables, groups, hours, limits, rules};
 use super::identity::{

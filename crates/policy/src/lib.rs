@@ -20,7 +20,7 @@ pub use model::{
 #[doc(hidden)]
 pub use model::{
     action_resource, audit_retention, codec, condition, exclusion, follower, intent, modules,
-    mutation, provider_session, reassignment, stored,
+    mutation, provider_session, reassignment,
 };
 pub use plan::execute;
 pub use report::{

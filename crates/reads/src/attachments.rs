@@ -2,8 +2,8 @@
 
 use bailiwick_pdp::Error;
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
+use bailiwick_policy::object::Object;
 use bailiwick_policy::report::attachments::visible_attachments;
-use bailiwick_policy::stored::Stored;
 use bailiwick_rpc::api::{AttachmentsReply, AttachmentsRequest};
 
 use crate::page::{fill_page, page_at, page_offset, page_size};
@@ -30,7 +30,7 @@ fn page(snapshot: &Snapshot, request: AttachmentsRequest) -> Result<AttachmentsR
     let kind = request.kind;
     let max = page_size(request.max);
     let found = visible_attachments(snapshot.state(), &viewer, &org, &targets, kind, skip, max + 1);
-    let found = found.into_iter().map(Stored::from);
+    let found = found.into_iter().map(Object::from);
     let (objects, next) = fill_page(found, revision, skip, max);
     Ok(AttachmentsReply { objects, next, revision, staleness_ms })
 }

@@ -8,12 +8,12 @@ use bailiwick_policy::command::Command;
 use bailiwick_policy::credential::Principal;
 use bailiwick_policy::ids::{CredentialId, ObjectId, Revision, Tick};
 use bailiwick_policy::mutation::EntryKind;
+use bailiwick_policy::object::Object;
 use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::plan::forecast;
 use bailiwick_policy::preview::of_forecast;
 use bailiwick_policy::schedule::{ScheduleStatus, author_of_run};
 use bailiwick_policy::state::State;
-use bailiwick_policy::stored::Stored;
 use bailiwick_rpc::api::{At, PreviewReply, PreviewRequest, encode_command};
 use bailiwick_rpc::call::{DeferredPreviewReply, DeferredPreviewRequest, PreviewBasis};
 
@@ -42,7 +42,7 @@ impl Read for DeferredPreviewRequest {
 fn is_pending(state: &State, id: &ObjectId) -> bool {
     let object = state.get(id);
     let schedule = object.as_ref().and_then(|it| it.record()?.as_schedule());
-    matches!(object, Some(Stored::Proposal(_)))
+    matches!(object, Some(Object::Proposal(_)))
         || schedule.is_some_and(|it| it.status == ScheduleStatus::Pending)
 }
 

@@ -7,20 +7,20 @@ use bailiwick_policy::authority::visibility::{Viewer, visible};
 use bailiwick_policy::decide::request::Subject;
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::impact::Impact;
+use bailiwick_policy::object::{Delta, Object};
 use bailiwick_policy::place::Place;
 use bailiwick_policy::state::State;
-use bailiwick_policy::stored::{Delta, Stored};
 use bailiwick_rpc::api::SubmitReply;
 
 /// Blanks the hashes of secrets in a change.
 pub(super) fn secrets(mut change: Delta) -> Delta {
     for side in [&mut change.before, &mut change.after] {
         match side {
-            Some(Stored::Credential(credential)) => {
+            Some(Object::Credential(credential)) => {
                 let credential = Arc::make_mut(credential);
                 credential.secret = credential.secret.blanked();
             }
-            Some(Stored::Proposal(proposal)) => *proposal = Arc::new(proposal.shown()),
+            Some(Object::Proposal(proposal)) => *proposal = Arc::new(proposal.shown()),
             Some(_) | None => {}
         }
     }

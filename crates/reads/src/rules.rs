@@ -8,11 +8,10 @@ use bailiwick_policy::ids::{RuleId, UserId};
 use bailiwick_policy::model::access_rule::{AccessRule, RuleAction};
 use bailiwick_policy::model::hours::Hours;
 use bailiwick_policy::model::local_limits::LocalLimits;
-use bailiwick_policy::object::Meta;
+use bailiwick_policy::object::{Meta, Object};
 use bailiwick_policy::place::{Place, cover};
 use bailiwick_policy::reach::Reach;
 use bailiwick_policy::state::OrgState;
-use bailiwick_policy::stored::Stored;
 use bailiwick_rpc::api::{HoursFilter, ObjectRowsReply, RowsReply, RowsRequest, RuleFilter};
 
 use crate::page::page_at;
@@ -63,13 +62,13 @@ fn rules(snapshot: &Snapshot, request: RowsRequest<RuleFilter>) -> Result<Object
     // A rule and its limits count as one row, so that no page separates them.
     let page = listing.page(rules, |rule| {
         let limits = as_written.then(|| written_limits(org, &rule)).flatten();
-        Vec::from_iter([Stored::Rule(rule)].into_iter().chain(limits))
+        Vec::from_iter([Object::Rule(rule)].into_iter().chain(limits))
     });
     Ok(RowsReply::new(page.rows.concat(), page.next, page.revision))
 }
 
 /// The attachment with a rule's limits, without what is derived from them.
-fn written_limits(org: &OrgState, rule: &AccessRule) -> Option<Stored> {
+fn written_limits(org: &OrgState, rule: &AccessRule) -> Option<Object> {
     let limits = LocalLimits::new(org.local_limits(&rule.id)?.limits.iter().cloned());
 
     (!limits.limits.is_empty()).then(|| limits.into_stored(&rule.org, &rule.id, Meta::default()))
@@ -123,7 +122,7 @@ fn hours(snapshot: &Snapshot, request: RowsRequest<HoursFilter>) -> Result<Objec
             Box::new(effective.map(|hours| without_hidden_place(&listing, hours, place)))
         }
     };
-    Ok(listing.page(hours, |hours| Stored::Hours(hours).into()))
+    Ok(listing.page(hours, |hours| Object::Hours(hours).into()))
 }
 
 fn sees_hours(listing: &Listing<'_>, hours: &Hours) -> bool {

@@ -3,8 +3,7 @@
 use bailiwick_pdp::Error;
 use bailiwick_pdp::usage::MINUTE_MS;
 use bailiwick_policy::ids::{ObjectId, OrgCode, Tick};
-use bailiwick_policy::object::Cluster;
-use bailiwick_policy::stored::{Delta, Stored};
+use bailiwick_policy::object::{Cluster, Delta, Object};
 use bailiwick_policy::usage::{self, Used};
 use bailiwick_rpc::api::*;
 use serde::{Deserialize, Serialize};
@@ -155,8 +154,8 @@ fn page(
 /// Finds when a node was last removed, given the latest entries about the cluster. Uses that only
 /// that node had recorded are lost. Returns zero if no node was removed.
 fn last_removal(entries: impl IntoIterator<Item = (Tick, Vec<Delta>)>) -> Tick {
-    let retired = |side: &Option<Stored>| {
-        if let Some(Stored::Cluster(cluster)) = side { cluster.retired_nodes.len() } else { 0 }
+    let retired = |side: &Option<Object>| {
+        if let Some(Object::Cluster(cluster)) = side { cluster.retired_nodes.len() } else { 0 }
     };
     let removes = |(_, changes): &(Tick, Vec<Delta>)| {
         changes.iter().any(|change| retired(&change.after) > retired(&change.before))
@@ -192,7 +191,7 @@ mod tests {
     fn the_last_node_removal_is_found_in_the_cluster_entries() {
         let cluster = |retired_nodes: &[u64]| {
             let (id, meta, retired_nodes) = ("c".into(), Meta::default(), retired_nodes.to_vec());
-            Some(Stored::Cluster(Arc::new(Cluster {
+            Some(Object::Cluster(Arc::new(Cluster {
                 id,
                 incarnation: 1,
                 catalogue: 1,

@@ -6,11 +6,11 @@ use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::ids::{OrgCode, Revision};
 use bailiwick_policy::model::local_limits::written_changes;
+use bailiwick_policy::object::Delta;
 use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::report::attachments::subjects;
 use bailiwick_policy::report::history::audit_part;
 use bailiwick_policy::state::State;
-use bailiwick_policy::stored::Delta;
 use bailiwick_rpc::api::*;
 
 use crate::Context;

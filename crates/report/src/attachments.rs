@@ -5,18 +5,17 @@ use std::collections::BTreeSet;
 
 use bailiwick_decide::authority::visibility::{Viewer, visible};
 use bailiwick_model::ids::{ObjectId, OrgCode};
-use bailiwick_model::object::CredentialKind;
+use bailiwick_model::object::{Attachment, AttachmentKind, CredentialKind, Delta, Object};
 use bailiwick_model::state::State;
-use bailiwick_model::stored::{Attachment, AttachmentKind, Delta, Stored};
 
 /// The kinds of attachment that an object can have.
-pub fn kinds_of(object: &Stored) -> Vec<AttachmentKind> {
+pub fn kinds_of(object: &Object) -> Vec<AttachmentKind> {
     match object {
-        Stored::Credential(it) if !matches!(it.kind, CredentialKind::EnforcementPoint { .. }) => {
+        Object::Credential(it) if !matches!(it.kind, CredentialKind::EnforcementPoint { .. }) => {
             Vec::new()
         }
         // An organisation's attachments have lists of their own.
-        Stored::Org(_) => Vec::new(),
+        Object::Org(_) => Vec::new(),
         _other => readable_kinds(&object.id()).collect(),
     }
 }

@@ -4,12 +4,11 @@ use std::collections::BTreeMap;
 
 use bailiwick_model::ids::{CredentialId, ObjectId, OrgCode, Revision, UserId};
 use bailiwick_model::name::fold;
-use bailiwick_model::object::Meta;
+use bailiwick_model::object::{Delta, Meta, Object};
 use bailiwick_model::outcome::AuditRow;
 use bailiwick_model::report::audit::holder;
 pub use bailiwick_model::report::audit::{Who, who};
 use bailiwick_model::state::State;
-use bailiwick_model::stored::{Delta, Stored};
 pub use bailiwick_plan::undoes;
 use bailiwick_plan::{inverse_changes, rebased};
 
@@ -45,7 +44,7 @@ pub fn credentials_of(state: &State, org: Option<&OrgCode>, person: &str) -> Vec
 /// Returns whether an entry restored everything that another one had changed. That it names the
 /// other as undone is its author's word.
 pub fn restores(by: &AuditRow, of: &AuditRow) -> bool {
-    let content = |object: Option<&Stored>| {
+    let content = |object: Option<&Object>| {
         object.cloned().map(|mut object| {
             *object.meta_mut() = Meta::default();
             object

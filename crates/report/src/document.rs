@@ -18,7 +18,6 @@ use bailiwick_model::name::fold;
 use bailiwick_model::object::*;
 use bailiwick_model::place::Place;
 use bailiwick_model::state::{OrgState, State, unique_name};
-use bailiwick_model::stored::{Attachment, AttachmentValue, Delta, Stored};
 
 use crate::cancel;
 pub use attachments::*;
@@ -227,14 +226,14 @@ fn with_removals(
 
 /// Returns what only one object of its kind can have, in a form for comparison: a name, a user's
 /// address or an external ID. Tills that move to another store keep their code.
-fn unique(object: &Stored) -> Option<(&'static str, String)> {
+fn unique(object: &Object) -> Option<(&'static str, String)> {
     if let Some(Attachment { target, value: AttachmentValue::ExternalId(id), .. }) =
         object.attachment()
     {
         return Some(("external-id", format!("{}:{id}", target.kind())));
     }
     match object {
-        Stored::Till(till) => Some(("till", till.code.to_string())),
+        Object::Till(till) => Some(("till", till.code.to_string())),
         named => unique_name(named).map(|(kind, _, name)| (kind, fold(&name))),
     }
 }
@@ -247,7 +246,7 @@ fn taken_name(change: &Delta) -> Option<(&'static str, String)> {
 
 /// Whether a change deactivates an access group.
 fn deactivates(change: &Delta) -> bool {
-    matches!((&change.before, &change.after), (Some(Stored::Group(before)), Some(Stored::Group(after))) if before.active && !after.active)
+    matches!((&change.before, &change.after), (Some(Object::Group(before)), Some(Object::Group(after))) if before.active && !after.active)
 }
 
 /// Converts objects to parts of a document, by their keys.

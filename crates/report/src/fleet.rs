@@ -9,13 +9,12 @@ pub use bailiwick_model::follower::Follower;
 use bailiwick_model::ids::{CredentialId, ObjectId, OrgCode, Tick};
 use bailiwick_model::limits::FOLLOWER_OFFLINE_MS_MAX;
 use bailiwick_model::moment::moment;
-use bailiwick_model::object::Meta;
+use bailiwick_model::object::{AttachmentKind, Meta};
 use bailiwick_model::place::Place;
 pub use bailiwick_model::report::fleet::{
     Contact, CopyUser, FollowerRow, FollowerStatus, Machine, Processes, Standing,
 };
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::stored::AttachmentKind;
 
 pub use self::old_copy::{OldCopy, access_in_copy};
 use super::projection::{Projector, Selection};

@@ -8,12 +8,11 @@ use bailiwick_decide::authority::rights::AdminRights;
 use bailiwick_decide::authority::visibility::{Viewer, visible, visible_part};
 use bailiwick_decide::reason::DecisionReason;
 use bailiwick_model::ids::{ObjectId, OrgCode, Revision, StoreCode, Tick};
-use bailiwick_model::object::{CredentialKind, Store, User};
+use bailiwick_model::object::{CredentialKind, Delta, Object, Store, User};
 use bailiwick_model::outcome::AuditRow;
 use bailiwick_model::place::Place;
 use bailiwick_model::request::Subject;
 use bailiwick_model::state::State;
-use bailiwick_model::stored::{Delta, Stored};
 
 /// The revision that represents a point in time.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -58,7 +57,7 @@ pub fn in_effect(
 /// The time up to which an entry applies time limits, if it does.
 pub fn advances_clock(row: &AuditRow) -> Option<Tick> {
     row.changes.iter().find_map(|change| match &change.after {
-        Some(Stored::Clock(clock)) => Some(clock.tick),
+        Some(Object::Clock(clock)) => Some(clock.tick),
         _ => None,
     })
 }
@@ -152,8 +151,8 @@ impl Admin<'_> {
 
         if let Some((_, target)) = change.attachment_key() {
             let is_own = match state.get(&target) {
-                Some(Stored::User(user)) => self.had_user(&user),
-                Some(Stored::Store(store)) => self.had_store(&store),
+                Some(Object::User(user)) => self.had_user(&user),
+                Some(Object::Store(store)) => self.had_store(&store),
                 _other => false,
             };
             return owned.contains(&target) || (is_own && visible(self.viewer, state, &target));
@@ -164,12 +163,12 @@ impl Admin<'_> {
         };
         let is_visible = visible(self.viewer, state, &id);
         let is_visible_or_removed = is_visible || state.get(&id).is_none();
-        let is_own = |object: &Stored| match object {
-            Stored::Store(store) => is_visible_or_removed && self.had_store(store),
-            Stored::User(user) => is_visible_or_removed && self.had_user(user),
-            Stored::Till(till) => is_visible || has_store(&till.store),
-            Stored::Override(temporary) => is_visible || has_store(&temporary.store),
-            Stored::Credential(credential) => {
+        let is_own = |object: &Object| match object {
+            Object::Store(store) => is_visible_or_removed && self.had_store(store),
+            Object::User(user) => is_visible_or_removed && self.had_user(user),
+            Object::Till(till) => is_visible || has_store(&till.store),
+            Object::Override(temporary) => is_visible || has_store(&temporary.store),
+            Object::Credential(credential) => {
                 is_visible
                     && matches!(
                         credential.kind,

@@ -22,11 +22,10 @@ use std::sync::Arc;
 
 use bailiwick_model::ids::*;
 use bailiwick_model::limits::EXAMPLES_MAX;
-use bailiwick_model::object::Org;
+use bailiwick_model::object::{Delta, Org};
 pub use bailiwick_model::report::impact::{Impact, ImpactRow, PeopleRow, PlacesRow};
 pub use bailiwick_model::report::wording::{among, counted, stores_and_tills};
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::stored::Delta;
 use sha2::{Digest, Sha256};
 
 pub(super) use covering::places_covering;

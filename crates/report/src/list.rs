@@ -12,7 +12,6 @@ use bailiwick_model::name::{fold, has_words, search_form};
 use bailiwick_model::object::*;
 pub use bailiwick_model::report::list::{Anchor, GroupFilter, Item, List, ListQuery, Window};
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::stored::Stored;
 use imbl::OrdSet;
 
 use crate::built_ins::UnusedBuiltIns;
@@ -49,26 +48,26 @@ pub fn item(state: &State, viewer: &Viewer, id: &ObjectId) -> Option<Item> {
     }
 
     match state.get(id)? {
-        Stored::Override(over) => Some(Item::Override { over }),
-        Stored::Settings(settings) => Some(Item::Settings { settings }),
-        Stored::Proposal(o) => Some(Item::Proposal { proposal: Arc::new(o.shown()) }),
-        Stored::Platform(mut platform) => {
+        Object::Override(over) => Some(Item::Override { over }),
+        Object::Settings(settings) => Some(Item::Settings { settings }),
+        Object::Proposal(o) => Some(Item::Proposal { proposal: Arc::new(o.shown()) }),
+        Object::Platform(mut platform) => {
             if viewer.org().is_some() {
                 // These hosts tell whose tokens other orgs trust.
                 Arc::make_mut(&mut platform).issuer_hosts.clear();
             }
             Some(Item::Platform { platform })
         }
-        Stored::Org(_) => org().map(|org| org_item(&visibility, org)),
-        Stored::Zone(o) => org().map(|org| zone_item(&visibility, org, &o)),
-        Stored::Concept(o) => org().map(|org| concept_item(&visibility, org, &o)),
-        Stored::Store(o) => org().map(|org| store_item(&visibility, org, &o)),
-        Stored::Till(o) => org().map(|org| till_item(&visibility, org, &o)),
-        Stored::Resource(o) => org().map(|org| resource_item(org, &o)),
-        Stored::Endpoint(endpoint) => Some(Item::Endpoint { endpoint }),
-        Stored::Group(o) => org().map(|org| group_item(&visibility, org, &o)),
-        Stored::User(user) => Some(Item::User { user }),
-        Stored::Credential(credential) => Some(credential_item(&credential)),
+        Object::Org(_) => org().map(|org| org_item(&visibility, org)),
+        Object::Zone(o) => org().map(|org| zone_item(&visibility, org, &o)),
+        Object::Concept(o) => org().map(|org| concept_item(&visibility, org, &o)),
+        Object::Store(o) => org().map(|org| store_item(&visibility, org, &o)),
+        Object::Till(o) => org().map(|org| till_item(&visibility, org, &o)),
+        Object::Resource(o) => org().map(|org| resource_item(org, &o)),
+        Object::Endpoint(endpoint) => Some(Item::Endpoint { endpoint }),
+        Object::Group(o) => org().map(|org| group_item(&visibility, org, &o)),
+        Object::User(user) => Some(Item::User { user }),
+        Object::Credential(credential) => Some(credential_item(&credential)),
         // These objects are handled above, or are never listed.
         _other => None,
     }

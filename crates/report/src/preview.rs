@@ -10,10 +10,10 @@ use bailiwick_model::command::{Actor, Command, Envelope};
 use bailiwick_model::ids::{ObjectId, RequestId, Revision, Tick};
 use bailiwick_model::memberships::PlacedMembership;
 use bailiwick_model::mutation::Mutation;
+use bailiwick_model::object::{AttachmentKind, Delta, Object, RecordId};
 use bailiwick_model::outcome::Rejection;
 use bailiwick_model::report::impact::Impact;
 use bailiwick_model::state::State;
-use bailiwick_model::stored::{AttachmentKind, Delta, RecordId, Stored};
 use bailiwick_model::temporary_places::has_time_left;
 use bailiwick_plan::{Forecast, Plan, plan, plan_outcome};
 
@@ -169,7 +169,7 @@ pub fn of_forecast(state: &State, reader: &Viewer, forecast: Forecast) -> Previe
 
 /// The placed memberships that an active user has where the viewer sees no rules.
 fn hidden_work(rules: &RuleView, state: &State, id: &ObjectId) -> Vec<PlacedMembership> {
-    let Some(Stored::User(user)) = state.get(id) else { return Vec::new() };
+    let Some(Object::User(user)) = state.get(id) else { return Vec::new() };
     let Some(org) = state.orgs.get(&user.org).filter(|_| user.active) else { return Vec::new() };
 
     let placed = org.attachments.placed_memberships(&user.id).iter();

@@ -18,10 +18,9 @@ use bailiwick_model::follower::{Extent, Follower};
 use bailiwick_model::hours::Hours;
 use bailiwick_model::ids::{ObjectId, Revision, Tick, UserGroupId};
 use bailiwick_model::issuer::{Issuer, KeySource, PublicKey};
-use bailiwick_model::object::{Secret, User};
+use bailiwick_model::object::{Object, Secret, User};
 use bailiwick_model::place::Place;
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::stored::Stored;
 use bailiwick_model::version::VersionRange;
 use serde::{Deserialize, Serialize};
 
@@ -43,7 +42,7 @@ pub struct Selection(Part);
 /// One of the two parts of a copy: what all followers of an organisation share, or one's own.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Part {
-    pub objects: Vec<Stored>,
+    pub objects: Vec<Object>,
     /// `None` in the common part.
     extent: Option<Extent>,
 }
@@ -73,7 +72,7 @@ impl<'a> Projector<'a> {
         let mut all = Vec::from_iter(
             [ObjectId::Cluster, ObjectId::Platform].iter().filter_map(|id| state.get(id)),
         );
-        self.push(&mut all, Stored::Org(org.org.clone()));
+        self.push(&mut all, Object::Org(org.org.clone()));
 
         if let Some(mut settings) = org.settings.clone() {
             for issuer in &mut Arc::make_mut(&mut settings).issuers {
@@ -81,23 +80,23 @@ impl<'a> Projector<'a> {
                     issuer.keys = KeySource::Fixed(fetched(issuer, url));
                 }
             }
-            self.push(&mut all, Stored::Settings(settings));
+            self.push(&mut all, Object::Settings(settings));
         }
 
-        all.extend(org.resources.values().cloned().map(Stored::Resource));
-        all.extend(org.endpoints.values().cloned().map(Stored::Endpoint));
-        all.extend(org.groups.values().cloned().map(Stored::Group));
-        all.extend(org.scopes.values().cloned().map(Stored::Scope));
-        org.entities.values().for_each(|it| self.push(&mut all, Stored::Entity(it.clone())));
-        all.extend(org.controls.values().cloned().map(Stored::Control));
-        all.extend(org.sets.values().cloned().map(Stored::Set));
-        all.extend(org.roles.values().cloned().map(Stored::Role));
+        all.extend(org.resources.values().cloned().map(Object::Resource));
+        all.extend(org.endpoints.values().cloned().map(Object::Endpoint));
+        all.extend(org.groups.values().cloned().map(Object::Group));
+        all.extend(org.scopes.values().cloned().map(Object::Scope));
+        org.entities.values().for_each(|it| self.push(&mut all, Object::Entity(it.clone())));
+        all.extend(org.controls.values().cloned().map(Object::Control));
+        all.extend(org.sets.values().cloned().map(Object::Set));
+        all.extend(org.roles.values().cloned().map(Object::Role));
 
         for it in org.applications.values() {
             if org.attachments.directory(&it.org, &it.id).is_none() {
-                self.push(&mut all, Stored::Application(it.clone()));
+                self.push(&mut all, Object::Application(it.clone()));
                 // Revoked keys too, because an application without any key is not locked out.
-                all.extend(state.keys_of(it).cloned().map(Stored::Credential));
+                all.extend(state.keys_of(it).cloned().map(Object::Credential));
             }
         }
         Selection(Part { objects: all, extent: None })
@@ -113,36 +112,36 @@ impl<'a> Projector<'a> {
         for place in &places {
             match place {
                 Place::Org => {}
-                Place::Zone(code) => all.extend(org.zones.get(code).cloned().map(Stored::Zone)),
+                Place::Zone(code) => all.extend(org.zones.get(code).cloned().map(Object::Zone)),
                 Place::Concept(code) => {
-                    all.extend(org.concepts.get(code).cloned().map(Stored::Concept))
+                    all.extend(org.concepts.get(code).cloned().map(Object::Concept))
                 }
                 Place::Store(code) => {
-                    all.extend(org.stores.get(code).cloned().map(Stored::Store));
-                    all.extend(org.overrides.get(code).cloned().map(Stored::Override));
-                    all.extend(org.tills_of(code).cloned().map(Stored::Till));
+                    all.extend(org.stores.get(code).cloned().map(Object::Store));
+                    all.extend(org.overrides.get(code).cloned().map(Object::Override));
+                    all.extend(org.tills_of(code).cloned().map(Object::Till));
                 }
             }
         }
 
         let covered = BTreeSet::from_iter(places.into_iter().chain([Place::Org]));
         let hours = covered.iter().flat_map(|place| self.hours_of(place));
-        all.extend(hours.cloned().map(Stored::Hours));
+        all.extend(hours.cloned().map(Object::Hours));
 
         // Owners hold the rules of groups without local members too.
         let rules = Vec::from_iter(org.rules.iter().filter(|rule| applies_within(rule, &covered)));
         let mut groups = self.groups_of(&users, &covered);
         groups.extend(rules.iter().map(|rule| &rule.terms.group));
         for group in groups.into_iter().filter_map(|id| org.user_groups.get(id)) {
-            self.push(&mut all, Stored::UserGroup(group.clone()));
+            self.push(&mut all, Object::UserGroup(group.clone()));
         }
-        all.extend(rules.into_iter().cloned().map(Stored::Rule));
+        all.extend(rules.into_iter().cloned().map(Object::Rule));
 
         for &user in &users {
-            self.push(&mut all, Stored::User(user.clone()));
+            self.push(&mut all, Object::User(user.clone()));
         }
         let points = follower.enforcement_points.iter().filter_map(|id| state.credentials.get(id));
-        all.extend(points.cloned().map(Stored::Credential));
+        all.extend(points.cloned().map(Object::Credential));
 
         let of_users = users.iter().flat_map(|&user| ambiguous::of_user(org, user));
         let ambiguous = self.ambiguous.iter().copied().chain(of_users);
@@ -203,7 +202,7 @@ impl<'a> Projector<'a> {
     }
 
     /// Adds an object with its attachments.
-    fn push(&self, all: &mut Vec<Stored>, object: Stored) {
+    fn push(&self, all: &mut Vec<Object>, object: Object) {
         let attached = self.org.attachments.objects_of(object.id());
         all.push(object);
         all.extend(attached.filter(redact::is_sent));
@@ -216,7 +215,7 @@ pub fn assemble([common, local]: [&Part; 2], revision: Revision, clock: Tick) ->
     let mut state = State { revision, clock, tick: clock, cluster_version, ..State::default() };
     common.objects.iter().chain(&local.objects).for_each(|object| state.put(object));
     if let Some(org) =
-        common.objects.iter().find_map(Stored::org).and_then(|it| state.orgs.get_mut(it))
+        common.objects.iter().find_map(Object::org).and_then(|it| state.orgs.get_mut(it))
     {
         Arc::make_mut(org).extent = local.extent.clone().map(Arc::new);
     }

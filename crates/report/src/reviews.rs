@@ -13,7 +13,7 @@ use bailiwick_decide::authority::visibility::Viewer;
 use bailiwick_model::credential::Principal;
 use bailiwick_model::ids::{ApplicationId, ObjectId, ReviewId, UserId};
 use bailiwick_model::limits::REVIEW_PAGE_PLACES_MAX;
-use bailiwick_model::object::User;
+use bailiwick_model::object::{Record, User};
 pub use bailiwick_model::report::reviews::usage::ObservedUsage;
 pub use bailiwick_model::report::reviews::{
     Closing, ItemFilter, ItemStatus, Progress, ReviewItem, ReviewPage, ReviewSummary, Share, Target,
@@ -22,7 +22,6 @@ use bailiwick_model::review::{
     Review, ReviewScope, ReviewStatus, ReviewedRight, RightKey, RightKind,
 };
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::stored::Record;
 use itertools::Either;
 
 use crate::cancel;

@@ -15,13 +15,12 @@ use bailiwick_model::ids::{ApplicationId, ObjectId, OrgCode, RequestId, StoreCod
 use bailiwick_model::moment::{describe_day, describe_end, moment};
 use bailiwick_model::mutation::Mutation;
 use bailiwick_model::name::Name;
-use bailiwick_model::object::CredentialKind;
+use bailiwick_model::object::{AttachmentEdit, AttachmentKind, CredentialKind, Delta};
 use bailiwick_model::people::Override;
 use bailiwick_model::permission::ModuleGrant;
 use bailiwick_model::place::{Bounds, Place};
 use bailiwick_model::reassignment::{Reassignment, Transferable};
 use bailiwick_model::report::wording::counted;
-use bailiwick_model::stored::{AttachmentEdit, AttachmentKind, Delta};
 use bailiwick_model::temporary_places::Widening;
 
 use self::attachments::{describe_directory_change, describe_edit, describe_new_followers};

@@ -7,6 +7,7 @@ use bailiwick_model::command::Actor;
 use bailiwick_model::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
 use bailiwick_model::mutation::EntryKind;
 use bailiwick_model::name::fold;
+use bailiwick_model::object::{Delta, Object};
 use bailiwick_model::outcome::AuditRow;
 use bailiwick_model::report::audit::who;
 use bailiwick_model::report::impact::Impact;
@@ -15,7 +16,6 @@ use bailiwick_model::report::what_can::WhatCan;
 use bailiwick_model::report::whoami::WhoAmI as Holdings;
 use bailiwick_model::scopes::HeldScope;
 use bailiwick_model::state::State;
-use bailiwick_model::stored::{Delta, Stored};
 use serde::{Deserialize, Serialize};
 
 use crate::api::{At, CheckContext};
@@ -184,7 +184,7 @@ impl Proposed {
             return None;
         }
         row.changes.iter().find_map(|change| match (&change.before, &change.after) {
-            (Some(Stored::Proposal(proposal)), None) => Some(Self {
+            (Some(Object::Proposal(proposal)), None) => Some(Self {
                 id: proposal.id,
                 by: who(
                     state,

@@ -4,9 +4,8 @@
 
 use std::sync::Arc;
 
-use bailiwick_model::object::{CredentialKind, Meta, Secret};
+use bailiwick_model::object::{CredentialKind, Meta, Object, Secret};
 use bailiwick_model::state::State;
-use bailiwick_model::stored::Stored;
 use sha2::{Digest, Sha256};
 
 use crate::keys::object;
@@ -19,7 +18,7 @@ pub fn content_hash(state: &State) -> [u8; 32] {
 
         match &mut object {
             // Keys and one-time codes are generated again when the same policy is loaded elsewhere.
-            Stored::Credential(credential) => match credential.kind {
+            Object::Credential(credential) => match credential.kind {
                 CredentialKind::Application { .. } | CredentialKind::Invitation { .. } => continue,
                 CredentialKind::Operator
                 | CredentialKind::User { .. }
@@ -27,42 +26,42 @@ pub fn content_hash(state: &State) -> [u8; 32] {
                     Arc::make_mut(credential).secret = Secret::TokenHash([0; 32]);
                 }
             },
-            Stored::Cluster(cluster) => {
+            Object::Cluster(cluster) => {
                 let cluster = Arc::make_mut(cluster);
                 cluster.retired_nodes.clear();
                 // A cluster restored from a backup has the backup's content.
                 cluster.incarnation = 1;
             }
             // Like `Meta`, these record how the content came about.
-            Stored::Attachment(it) if it.value.kind().is_internal() => continue,
-            Stored::Tombstone(_)
-            | Stored::Record(_)
-            | Stored::Erasure(_)
-            | Stored::AuditRetention(_)
-            | Stored::Clock(_)
-            | Stored::Proposal(_) => continue,
-            Stored::Org(_)
-            | Stored::Zone(_)
-            | Stored::Concept(_)
-            | Stored::Store(_)
-            | Stored::Till(_)
-            | Stored::Resource(_)
-            | Stored::Endpoint(_)
-            | Stored::Group(_)
-            | Stored::User(_)
-            | Stored::Scope(_)
-            | Stored::Entity(_)
-            | Stored::Control(_)
-            | Stored::UserGroup(_)
-            | Stored::Set(_)
-            | Stored::Role(_)
-            | Stored::Application(_)
-            | Stored::Override(_)
-            | Stored::Settings(_)
-            | Stored::Platform(_)
-            | Stored::Rule(_)
-            | Stored::Hours(_)
-            | Stored::Attachment(_) => {}
+            Object::Attachment(it) if it.value.kind().is_internal() => continue,
+            Object::Tombstone(_)
+            | Object::Record(_)
+            | Object::Erasure(_)
+            | Object::AuditRetention(_)
+            | Object::Clock(_)
+            | Object::Proposal(_) => continue,
+            Object::Org(_)
+            | Object::Zone(_)
+            | Object::Concept(_)
+            | Object::Store(_)
+            | Object::Till(_)
+            | Object::Resource(_)
+            | Object::Endpoint(_)
+            | Object::Group(_)
+            | Object::User(_)
+            | Object::Scope(_)
+            | Object::Entity(_)
+            | Object::Control(_)
+            | Object::UserGroup(_)
+            | Object::Set(_)
+            | Object::Role(_)
+            | Object::Application(_)
+            | Object::Override(_)
+            | Object::Settings(_)
+            | Object::Platform(_)
+            | Object::Rule(_)
+            | Object::Hours(_)
+            | Object::Attachment(_) => {}
         }
 
         add_object(&mut hash, &object);
@@ -78,7 +77,7 @@ pub fn objects_hash(state: &State) -> [u8; 32] {
     hash.finalize().into()
 }
 
-fn add_object(hash: &mut Sha256, object: &Stored) {
+fn add_object(hash: &mut Sha256, object: &Object) {
     for part in [object::key(&object.id()), object::body(object)] {
         hash.update((part.len() as u64).to_be_bytes());
         hash.update(&part);
@@ -96,7 +95,7 @@ mod tests {
     use super::*;
     use crate::sample;
 
-    fn state(objects: &[Stored]) -> State {
+    fn state(objects: &[Object]) -> State {
         let mut state = State::default();
         for object in objects {
             state.put(object);
@@ -111,16 +110,16 @@ mod tests {
         for object in &mut objects {
             object.meta_mut().updated_by = "somebody else".into();
             object.meta_mut().revision.0 += 9;
-            if let Stored::Credential(credential) = object {
+            if let Object::Credential(credential) = object {
                 Arc::make_mut(credential).secret = Secret::CertificateFingerprint([9; 32]);
             }
-            if let Stored::Cluster(cluster) = object {
+            if let Object::Cluster(cluster) = object {
                 Arc::make_mut(cluster).incarnation += 1;
             }
         }
         assert_eq!(content_hash(&state(&objects)), before);
         for object in &mut objects {
-            if let Stored::Store(store) = object {
+            if let Object::Store(store) = object {
                 Arc::make_mut(store).active ^= true;
             }
         }
@@ -164,17 +163,17 @@ mod tests {
     #[test]
     fn keys_codes_and_the_clock_do_not_count_and_every_bundle_and_assignment_does() {
         let last = sample::proposals::objects().into_iter().map(|(_, object)| object);
-        let objects: Vec<Stored> =
+        let objects: Vec<Object> =
             sample::objects().into_iter().chain(sample::later_objects()).chain(last).collect();
         let whole = content_hash(&state(&objects));
         for left_out in &objects {
             let mut without = state(&objects);
             without.remove(&left_out.id());
-            let key = matches!(left_out, Stored::Credential(c) if matches!(c.kind, CredentialKind::Application { .. } | CredentialKind::Invitation { .. }));
+            let key = matches!(left_out, Object::Credential(c) if matches!(c.kind, CredentialKind::Application { .. } | CredentialKind::Invitation { .. }));
             let silent = key
                 || matches!(
                     left_out,
-                    Stored::Clock(_) | Stored::Tombstone(_) | Stored::Proposal(_)
+                    Object::Clock(_) | Object::Tombstone(_) | Object::Proposal(_)
                 );
             assert_eq!(content_hash(&without) == whole, silent, "{}", left_out.id());
         }

@@ -5,9 +5,8 @@
 
 use std::sync::Arc;
 
-use bailiwick_model::object::Store;
+use bailiwick_model::object::{Delta, Object, Store};
 use bailiwick_model::state::State;
-use bailiwick_model::stored::{Delta, Stored};
 
 /// A deliberate bug.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -82,10 +81,10 @@ pub(crate) fn falsify(state: &mut State, changes: &[Delta]) {
         return;
     }
     for change in changes {
-        if let Delta { before: None, after: Some(Stored::Store(store)) } = change
+        if let Delta { before: None, after: Some(Object::Store(store)) } = change
             && store.code.as_str() == "planted"
         {
-            state.put(&Stored::Store(Arc::new(Store { active: false, ..(**store).clone() })));
+            state.put(&Object::Store(Arc::new(Store { active: false, ..(**store).clone() })));
         }
     }
 }

@@ -11,7 +11,6 @@ use bailiwick_model::ids::*;
 use bailiwick_model::object::*;
 use bailiwick_model::outcome::{AuditRow, Outcome, Recorded, Rejection, RejectionCode};
 use bailiwick_model::place::Bounds;
-use bailiwick_model::stored::{Delta, Stored};
 use bailiwick_model::version::ClusterVersion;
 
 use crate::codec::{EncodedStep, encode_effects, encode_envelope};
@@ -134,8 +133,8 @@ fn meta() -> Meta {
     }
 }
 
-pub(crate) fn store(code: &str, name: &str, active: bool) -> Stored {
-    Stored::Store(Arc::new(Store {
+pub(crate) fn store(code: &str, name: &str, active: bool) -> Object {
+    Object::Store(Arc::new(Store {
         org: id("acme"),
         code: id(code),
         name: id(name),
@@ -157,17 +156,17 @@ pub(crate) fn store(code: &str, name: &str, active: bool) -> Stored {
 }
 
 /// One object of every kind, in an order in which they load.
-pub(crate) fn objects() -> Vec<Stored> {
+pub(crate) fn objects() -> Vec<Object> {
     let org = || id::<OrgCode>("acme");
     vec![
-        Stored::Cluster(Arc::new(Cluster {
+        Object::Cluster(Arc::new(Cluster {
             id: "c1".into(),
             incarnation: 1,
             catalogue: 2,
             meta: meta(),
             retired_nodes: Vec::new(),
         })),
-        Stored::Org(Arc::new(Org {
+        Object::Org(Arc::new(Org {
             org: org(),
             name: id("Acme"),
             active: true,
@@ -175,7 +174,7 @@ pub(crate) fn objects() -> Vec<Stored> {
             default_observe: false,
             meta: meta(),
         })),
-        Stored::Zone(Arc::new(Zone {
+        Object::Zone(Arc::new(Zone {
             org: org(),
             code: id("north"),
             name: id("North"),
@@ -183,7 +182,7 @@ pub(crate) fn objects() -> Vec<Stored> {
             meta: meta(),
             suspended: false,
         })),
-        Stored::Concept(Arc::new(Concept {
+        Object::Concept(Arc::new(Concept {
             org: org(),
             code: id("express"),
             name: id("Express"),
@@ -191,13 +190,13 @@ pub(crate) fn objects() -> Vec<Stored> {
             meta: meta(),
             suspended: false,
         })),
-        Stored::Resource(Arc::new(Resource {
+        Object::Resource(Arc::new(Resource {
             org: org(),
             id: id("User groups"),
             description: "who is who".into(),
             meta: meta(),
         })),
-        Stored::Endpoint(Arc::new(Endpoint {
+        Object::Endpoint(Arc::new(Endpoint {
             org: org(),
             id: id("GET /v2/customers/{}"),
             method: "GET".into(),
@@ -210,7 +209,7 @@ pub(crate) fn objects() -> Vec<Stored> {
             meta: meta(),
             routes: None,
         })),
-        Stored::Group(Arc::new(Group {
+        Object::Group(Arc::new(Group {
             org: org(),
             id: id("pos"),
             name: id("POS"),
@@ -226,7 +225,7 @@ pub(crate) fn objects() -> Vec<Stored> {
             }]),
             meta: meta(),
         })),
-        Stored::User(Arc::new(User {
+        Object::User(Arc::new(User {
             org: org(),
             id: id("ann"),
             name: id("Ann"),
@@ -236,7 +235,7 @@ pub(crate) fn objects() -> Vec<Stored> {
             more: None,
         })),
         store("north-7", "North 7", true),
-        Stored::Till(Arc::new(Till {
+        Object::Till(Arc::new(Till {
             org: org(),
             store: id("north-7"),
             code: id("t1"),
@@ -244,7 +243,7 @@ pub(crate) fn objects() -> Vec<Stored> {
             active: true,
             meta: meta(),
         })),
-        Stored::Credential(Arc::new(Credential {
+        Object::Credential(Arc::new(Credential {
             id: id("ops"),
             label: id("night shift"),
             kind: CredentialKind::User { org: org(), user: id("ann") },
@@ -257,23 +256,23 @@ pub(crate) fn objects() -> Vec<Stored> {
 }
 
 /// Objects that use fields added in later releases, each with the name of its golden file.
-pub(crate) fn later() -> Vec<(&'static str, Stored)> {
+pub(crate) fn later() -> Vec<(&'static str, Object)> {
     let mut later = Vec::new();
     for mut object in objects() {
         let name = match &mut object {
-            Stored::Cluster(o) => {
+            Object::Cluster(o) => {
                 Arc::make_mut(o).retired_nodes = vec![2, 700];
                 "object-cluster-v1-retired-nodes"
             }
-            Stored::Org(o) => {
+            Object::Org(o) => {
                 Arc::make_mut(o).default_observe = true;
                 "object-org-v1-observing"
             }
-            Stored::Store(o) => {
+            Object::Store(o) => {
                 Arc::make_mut(o).observe = true;
                 "object-store-v1-observing"
             }
-            Stored::Group(o) => {
+            Object::Group(o) => {
                 let cell = |class, narrow| Grant {
                     resource: id("User groups"),
                     class,
@@ -286,17 +285,17 @@ pub(crate) fn later() -> Vec<(&'static str, Stored)> {
                     Arc::new(vec![cell(Class::Data, only), cell(Class::Config, except)]);
                 "object-access-group-v1-narrowed"
             }
-            Stored::Endpoint(o) => {
+            Object::Endpoint(o) => {
                 Arc::make_mut(o).routes = Some(Arc::new(people::routes()));
                 "object-endpoint-v1-routes"
             }
-            Stored::User(o) => {
+            Object::User(o) => {
                 let user = Arc::make_mut(o);
                 user.user_type = UserType::Standard;
                 user.more = Some(Arc::new(people::more()));
                 "object-user-v1-more"
             }
-            Stored::Credential(o) => {
+            Object::Credential(o) => {
                 Arc::make_mut(o).bounds = people::bounds(1_700_000_500_000);
                 "object-credential-v1-bounds"
             }
@@ -307,12 +306,12 @@ pub(crate) fn later() -> Vec<(&'static str, Stored)> {
     later.extend(people::objects());
     later.extend(people::credentials());
     let retired = Tombstone { org: id("acme"), what: "store:north-1".into(), meta: meta() };
-    later.push(("object-retired-v1", Stored::Tombstone(Arc::new(retired))));
+    later.push(("object-retired-v1", Object::Tombstone(Arc::new(retired))));
     later
 }
 
 /// The objects of [`later`], without their names.
-pub(crate) fn later_objects() -> Vec<Stored> {
+pub(crate) fn later_objects() -> Vec<Object> {
     later().into_iter().map(|(_, object)| object).collect()
 }
 

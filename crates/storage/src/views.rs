@@ -223,8 +223,8 @@ impl Views {
 #[cfg(test)]
 mod tests {
     use bailiwick_decide::index::Index;
+    use bailiwick_model::object::{Delta, Object};
     use bailiwick_model::state::State;
-    use bailiwick_model::stored::{Delta, Stored};
 
     use super::*;
 
@@ -255,7 +255,7 @@ mod tests {
     fn of_large_changes_fewer_are_kept() {
         let mut state = State::default();
         let mut index = Index::build(&state);
-        let mut put = |revision: u64, objects: Vec<Stored>| {
+        let mut put = |revision: u64, objects: Vec<Object>| {
             let changes: Vec<Delta> = objects
                 .into_iter()
                 .map(|object| Delta { before: None, after: Some(object) })

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 
 use bailiwick_policy::access::Level;
 use bailiwick_policy::document::{BadDocument, Document, PolicyFile};
+use bailiwick_policy::object::Delta;
 use bailiwick_policy::state::{OrgState, State};
-use bailiwick_policy::stored::Delta;
 use serde_json::{Map, Value, json};
 
 /// Fields that `null` can't clear.

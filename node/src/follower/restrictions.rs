@@ -4,9 +4,8 @@ use std::sync::Arc;
 
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::ids::{Revision, Tick};
-use bailiwick_policy::object::User;
+use bailiwick_policy::object::{Object, User};
 use bailiwick_policy::state::State;
-use bailiwick_policy::stored::Stored;
 
 use super::blocks::Blocks;
 use super::clock::Anchor;
@@ -53,7 +52,7 @@ impl Restrictions {
 
         let mut state = copy.state.clone();
         for user in self.blocks.users(&copy.state) {
-            state.put(&Stored::User(Arc::new(User { active: false, ..user.clone() })));
+            state.put(&Object::User(Arc::new(User { active: false, ..user.clone() })));
         }
         if first_skipped.is_some() {
             state = state.without_grants_after(anchor.steady_time());

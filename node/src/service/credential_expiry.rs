@@ -220,7 +220,7 @@ mod tests {
         assert_eq!(alarm_from(&state, key("month", 28)), Some(day(21)));
         assert_eq!(alarm_from(&state, key("week", 7)), None);
 
-        state.put(&bailiwick_policy::stored::Stored::Credential(key("next", 400).into()));
+        state.put(&bailiwick_policy::object::Object::Credential(key("next", 400).into()));
         assert_eq!(alarm_from(&state, key("year", 365)), None);
     }
 

@@ -7,10 +7,9 @@ use bailiwick_policy::command::{
     Assign, Command, EndpointRow, Field, PutMode, StoreRow, UserRow, Verb, ZoneRow,
 };
 use bailiwick_policy::ids::{Revision, Tick};
-use bailiwick_policy::object::{CredentialKind, Secret, UserType};
+use bailiwick_policy::object::{CredentialKind, Delta, Secret, UserType};
 use bailiwick_policy::permission::ModuleGrant;
 use bailiwick_policy::place::{Bounds, Place};
-use bailiwick_policy::stored::Delta;
 use bailiwick_rpc::api::*;
 use bailiwick_rpc::call::{AuditEntryRequest, InverseRequest};
 use bailiwick_rpc::identity::CallerIdentity;

@@ -9,9 +9,8 @@ use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
 use bailiwick_policy::issuer::{
     Algorithm, Issuer, IssuerOptionsEdit, KeyNumbers, KeySource, PublicKey, SignIn, TokenSubject,
 };
-use bailiwick_policy::object::{ApplicationType, Secret};
+use bailiwick_policy::object::{ApplicationType, AttachmentEdit, Secret};
 use bailiwick_policy::report::list::{List, ListQuery};
-use bailiwick_policy::stored::AttachmentEdit;
 use bailiwick_rpc::auth_log::Reason;
 use bailiwick_rpc::call::{
     ActionMatrixRequest, AuditEntryRequest, DiffRequest, FaultsRequest, FollowersRequest,

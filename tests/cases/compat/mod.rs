@@ -5,7 +5,7 @@ mod interfaces;
 
 use std::collections::BTreeSet;
 
-use bailiwick_policy::stored::{AttachmentValue, RecordValue, Stored};
+use bailiwick_policy::object::{AttachmentValue, Object, RecordValue};
 use bailiwick_policy::version::{ClusterVersion, VersionRange};
 use bailiwick_tests::compat::{
     FIRST_RELEASE, NEWEST_RELEASE, Programs, Release, data, follower, formats,
@@ -130,18 +130,18 @@ macro_rules! assert_every_variant {
 }
 
 /// Asserts that the objects include every variant of the stored enums.
-fn assert_every_kind(objects: &[Stored]) {
+fn assert_every_kind(objects: &[Object]) {
     let mut attachments = Vec::new();
     let mut records = Vec::new();
     for object in objects {
         match object {
-            Stored::Attachment(attachment) => attachments.push(&attachment.value),
-            Stored::Record(record) => records.push(&record.value),
+            Object::Attachment(attachment) => attachments.push(&attachment.value),
+            Object::Record(record) => records.push(&record.value),
             _ => {}
         }
     }
 
-    assert_every_variant!(objects, Stored:
+    assert_every_variant!(objects, Object:
         Cluster Org Zone Concept Store Till Resource Endpoint Group User Credential Scope Entity
         Control UserGroup Set Role Application Override Settings Platform Clock Proposal Tombstone
         Attachment Record Erasure AuditRetention Rule Hours

@@ -7,9 +7,8 @@ use std::os::unix::fs::OpenOptionsExt;
 use bailiwick_node::config::{Config, Overrides};
 use bailiwick_policy::command::{Command, Verb};
 use bailiwick_policy::ids::Tick;
-use bailiwick_policy::object::{Audience, CredentialKind, Meta, Secret, Tombstone};
+use bailiwick_policy::object::{Audience, CredentialKind, Delta, Meta, Object, Secret, Tombstone};
 use bailiwick_policy::place::Bounds;
-use bailiwick_policy::stored::{Delta, Stored};
 use bailiwick_rpc::api::{ApiError, At, SubmitReply, SubmitRequest, decode_command};
 use bailiwick_rpc::token::Token;
 use bailiwick_storage::DirectoryRegistry;
@@ -243,7 +242,7 @@ async fn a_change_that_no_message_holds_is_refused_before_it_is_logged() {
     progress.phase("7.7 MB on the wire that are 8.6 in the log");
     // Most bytes are in one text, which is much quicker to decode than many small values.
     let what = "x".repeat(7_500_000).into();
-    let text = Stored::Tombstone(Tombstone { org: code(ORG), what, meta: Meta::default() }.into());
+    let text = Object::Tombstone(Tombstone { org: code(ORG), what, meta: Meta::default() }.into());
     let mut changes = vec![Delta { before: None, after: None }; 70_000];
     changes.push(Delta { before: None, after: Some(text) });
     let large = Command::Apply { org: code(ORG), changes };

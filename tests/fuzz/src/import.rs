@@ -6,7 +6,7 @@ use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, Tick};
 use bailiwick_policy::model::hours::Hours;
 use bailiwick_policy::report::list::{Item, List};
-use bailiwick_policy::stored::Attachment;
+use bailiwick_policy::object::Attachment;
 use bailiwick_rpc::api::RowFault;
 use futures::executor::block_on;
 

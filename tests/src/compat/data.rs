@@ -4,7 +4,7 @@
 use std::cell::{Cell, RefCell};
 
 use bailiwick_client::{Change, Client, WriteOutcome};
-use bailiwick_policy::stored::Stored;
+use bailiwick_policy::object::Object;
 use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::{At, AuditFeedRequest, FeedEntry, FeedStart, NodeStatus};
 use bailiwick_storage::{FaultKind, IdentityExpectation, Storage};
@@ -286,7 +286,7 @@ fn expected(release: &Release) -> Expected {
 }
 
 /// Returns the objects in the cleanly stopped directory.
-pub async fn objects(release: &Release, programs: &Programs) -> Vec<Stored> {
+pub async fn objects(release: &Release, programs: &Programs) -> Vec<Object> {
     let copy = Sandbox::new(release, programs, 1).await;
     copy.unpack(STOPPED).await;
     let opened = Storage::open(&copy.path(DATA), &identity()).expect("the directory opens");

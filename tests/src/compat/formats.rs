@@ -4,7 +4,7 @@
 
 use std::path::{Path, PathBuf};
 
-use bailiwick_policy::stored::Stored;
+use bailiwick_policy::object::Object;
 use bailiwick_policy::version::{ClusterVersion, VersionRange};
 
 use super::{NEWEST_RELEASE, Programs, Release, Transcript, copy_directory, data, read};
@@ -21,7 +21,7 @@ pub async fn check_version_1_log(programs: &Programs) {
 /// Asserts that a stopped directory, a killed one and a backup of this version open whole, and
 /// returns their objects. With `GOLDEN_ADD=1`, records the fixtures of the newest version if they
 /// are missing.
-pub async fn check(version: ClusterVersion, programs: &Programs) -> Vec<Stored> {
+pub async fn check(version: ClusterVersion, programs: &Programs) -> Vec<Object> {
     let scratch = tempfile::tempdir().expect("a temporary directory");
     let release = copy_of_newest_release(scratch.path());
 

@@ -9,9 +9,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::Revision;
-use bailiwick_policy::object::{CredentialKind, Secret};
+use bailiwick_policy::object::{CredentialKind, Delta, Secret};
 use bailiwick_policy::report::list::{List, ListQuery};
-use bailiwick_policy::stored::Delta;
 use bailiwick_rpc::api::{
     ApiError, At, CHECKS_MAX, CheckContext, CheckManyRequest, CheckRequest, PreviewRequest,
     Receipt, SubmitRequest, WatchRequest, encode_command,

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
+use bailiwick_policy::object::{Attachment, Object};
 use bailiwick_policy::report::list::{Item, ListQuery};
 use bailiwick_policy::report::overview::ChangeSummary;
-use bailiwick_policy::stored::{Attachment, Stored};
 use bailiwick_rpc::api::{
     AbilitiesReply, AbilitiesRequest, At, AttachmentsRequest, AuditEntry, AuditQuery, AuditReply,
     CheckRequest, ClusterStatus, DecisionHistoryReply, DecisionHistoryRequest, DenialsReply,
@@ -123,8 +123,8 @@ pub enum Response {
     Versions(VersionReport),
     LastBackup(Option<Tick>),
     FailedNodes(Vec<FailedNode>),
-    Rules(RowsReply<Stored>),
-    Hours(RowsReply<Stored>),
+    Rules(RowsReply<Object>),
+    Hours(RowsReply<Object>),
     PlacedMembers(RowsReply<PlacedMemberRow>),
     /// A preview, and the request ID with which the previewed change can be submitted.
     Preview(RequestId, PreviewReply),

@@ -4,8 +4,8 @@ use std::collections::{BTreeSet, HashMap};
 
 use bailiwick_policy::ids::{ObjectId, StoreCode};
 use bailiwick_policy::labels::{LABEL_PREFIX, LabelKey, LabelValue, Labels};
+use bailiwick_policy::object::Attachment;
 use bailiwick_policy::report::list::Item;
-use bailiwick_policy::stored::Attachment;
 
 /// One column for each key that an exported store has.
 pub(super) struct LabelColumns<'a> {

@@ -6,8 +6,7 @@ use bailiwick_policy::group_sets::EffectiveSet;
 use bailiwick_policy::ids::{ObjectId, UserGroupId, UserId};
 use bailiwick_policy::model::memberships::{EffectiveMembership, PlacedMemberships};
 use bailiwick_policy::moment::moment;
-use bailiwick_policy::object::{SetGrant, User};
-use bailiwick_policy::stored::{Attachment, AttachmentValue};
+use bailiwick_policy::object::{Attachment, AttachmentValue, SetGrant, User};
 
 pub(crate) const SET_COLUMNS: [&str; 2] = ["permissionSets", "inheritedPermissionSets"];
 

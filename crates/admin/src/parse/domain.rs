@@ -8,10 +8,9 @@ use bailiwick_policy::ids::{ModuleId, ObjectId, OrgCode, ScopeId};
 use bailiwick_policy::model::access_rule::AccessRule;
 use bailiwick_policy::model::hours::Hours;
 use bailiwick_policy::moment::length_ms;
-use bailiwick_policy::object::{Audience, Designation, UserType};
+use bailiwick_policy::object::{Audience, Designation, RecordId, UserType};
 use bailiwick_policy::permission::{ModuleGrant, Permission};
 use bailiwick_policy::place::{Place, PlaceLevel};
-use bailiwick_policy::stored::RecordId;
 
 use super::ParseError;
 use crate::cell::split;

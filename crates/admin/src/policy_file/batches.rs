@@ -13,9 +13,8 @@ use bailiwick_policy::impact::{Impact, impact};
 use bailiwick_policy::model::access_rule::AccessRule;
 use bailiwick_policy::model::local_limits::expand;
 use bailiwick_policy::mutation::Mutation;
-use bailiwick_policy::object::{Meta, User, UserType};
+use bailiwick_policy::object::{AttachmentKind, Delta, Meta, Object, User, UserType};
 use bailiwick_policy::state::{OrgState, State};
-use bailiwick_policy::stored::{AttachmentKind, Delta, Stored};
 use bailiwick_rpc::api::encode_command;
 
 use super::PolicyFileError;
@@ -92,7 +91,7 @@ fn in_stages(changes: Vec<Delta>) -> Vec<Delta> {
             Some((AttachmentKind::Limits, _)) => false,
             Some((_, target)) => is_final_removal && removed.contains(&target),
             // No user refers to these, and new members must not get a rule that is being removed.
-            None if matches!(change.object(), Some(Stored::Rule(_) | Stored::Hours(_))) => false,
+            None if matches!(change.object(), Some(Object::Rule(_) | Object::Hours(_))) => false,
             None => is_final_removal,
         };
         let stage = match user_of(&change).and_then(|user| user_stages.get(user)) {
@@ -109,7 +108,7 @@ fn in_stages(changes: Vec<Delta>) -> Vec<Delta> {
 /// The user whom a change is about, directly or through an attachment.
 fn user_of(change: &Delta) -> Option<&UserId> {
     let object = change.object()?;
-    if let Stored::User(user) = object {
+    if let Object::User(user) = object {
         return Some(&user.id);
     }
     match &object.attachment()?.target {
@@ -120,10 +119,10 @@ fn user_of(change: &Delta) -> Option<&UserId> {
 
 fn stage_of_user_change(change: &Delta) -> Stage {
     match (&change.before, &change.after) {
-        (_, Some(Stored::User(user))) if user.user_type == UserType::Owner && user.active => {
+        (_, Some(Object::User(user))) if user.user_type == UserType::Owner && user.active => {
             Stage::Owners
         }
-        (Some(Stored::User(old)), Some(Stored::User(new))) => {
+        (Some(Object::User(old)), Some(Object::User(new))) => {
             if old.more().email != new.more().email {
                 Stage::ReleasingUsers
             } else if has_same_assignments(old, new) {
@@ -174,7 +173,7 @@ fn has_transient_access(state: &State, commands: &[Command]) -> bool {
 /// New users get their final access at once, and a profile gives none. Leaving them out spares the
 /// largest files most of the work.
 fn can_be_transient(state: &State, change: &Delta) -> bool {
-    if let (Some(Stored::User(old)), Some(Stored::User(new))) = (&change.before, &change.after) {
+    if let (Some(Object::User(old)), Some(Object::User(new))) = (&change.before, &change.after) {
         return !has_same_assignments(old, new);
     }
     let Some(user) = user_of(change) else { return true };
@@ -207,7 +206,7 @@ pub(super) fn applied(state: &State, changes: &[Delta]) -> (State, Vec<Delta>) {
     let after = expanded(&written, changes);
 
     let mut stored = changes.to_vec();
-    stored.retain(|change| !matches!(change.object(), Some(Stored::Rule(_))));
+    stored.retain(|change| !matches!(change.object(), Some(Object::Rule(_))));
     if let Some((old, new)) = state.orgs.get(code).zip(after.orgs.get(code)) {
         let rules = new.rules.differing(&old.rules);
         let ids = BTreeSet::from_iter(rules.map(|rule| AccessRule::object_id(code, &rule.id)));

@@ -3,9 +3,9 @@
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::OrgCode;
 use bailiwick_policy::impact::among;
+use bailiwick_policy::object::Grants;
 use bailiwick_policy::report::document::PolicyFile;
 use bailiwick_policy::state::{OrgState, State};
-use bailiwick_policy::stored::Grants;
 
 use super::Source;
 use super::batches::changes_of;

@@ -10,7 +10,7 @@ use bailiwick_policy::ids::{EntityId, IssuerId, Revision, ScopeId, UserGroupId};
 use bailiwick_policy::issuer::{EmailVerification, IssuerOptions};
 use bailiwick_policy::labels::Labels;
 use bailiwick_policy::modules::CustomModules;
-use bailiwick_policy::stored::{AttachmentKind, AttachmentValue};
+use bailiwick_policy::object::{AttachmentKind, AttachmentValue};
 use serde::Serialize;
 
 use super::directories::{DirectoryLink, DirectorySettings};

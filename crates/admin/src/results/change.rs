@@ -6,7 +6,7 @@ use bailiwick_policy::access::{Class, Grant, Levels};
 use bailiwick_policy::ids::{EndpointId, OrgCode, ResourceId, StoreCode};
 use bailiwick_policy::impact::{Impact, ImpactRow, PeopleRow, PlacesRow};
 use bailiwick_policy::model::local_limits::written_changes;
-use bailiwick_policy::stored::Delta;
+use bailiwick_policy::object::Delta;
 use schemars::JsonSchema;
 use serde::Serialize;
 

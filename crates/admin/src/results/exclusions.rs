@@ -2,7 +2,7 @@
 
 use bailiwick_policy::exclusion::Exclusion;
 use bailiwick_policy::ids::ExclusionId;
-use bailiwick_policy::stored::{Attachment, AttachmentValue};
+use bailiwick_policy::object::{Attachment, AttachmentValue};
 use schemars::JsonSchema;
 use serde::Serialize;
 

@@ -6,12 +6,12 @@ use bailiwick_policy::ids::{
     CredentialId, GroupId, ModuleId, PrivilegeId, Revision, ScopeId, UserGroupId, UserId,
 };
 use bailiwick_policy::name::Name;
+use bailiwick_policy::object::Object;
 use bailiwick_policy::place::Place;
 use bailiwick_policy::platform::PrivilegeKind;
 use bailiwick_policy::report::list::Item;
 use bailiwick_policy::scopes::Tier;
 use bailiwick_policy::state::Via;
-use bailiwick_policy::stored::Stored;
 use serde::Serialize;
 
 use super::attachments::AttachedFields;
@@ -223,28 +223,28 @@ impl From<&Item> for ItemRecord {
 }
 
 /// The object in a row of a list; `None` for an entry of the platform's catalogue.
-pub fn object_of(item: Item) -> Option<Stored> {
+pub fn object_of(item: Item) -> Option<Object> {
     Some(match item {
-        Item::Org { org, .. } => Stored::Org(org),
-        Item::Zone { zone, .. } => Stored::Zone(zone),
-        Item::Concept { concept, .. } => Stored::Concept(concept),
-        Item::Store { store, .. } => Stored::Store(store),
-        Item::Till { till, .. } => Stored::Till(till),
-        Item::Resource { resource, .. } => Stored::Resource(resource),
-        Item::Endpoint { endpoint } => Stored::Endpoint(endpoint),
-        Item::Group { group, .. } => Stored::Group(group),
-        Item::User { user } => Stored::User(user),
-        Item::Entity { entity, .. } => Stored::Entity(entity),
-        Item::Control { control, .. } => Stored::Control(control),
-        Item::UserGroup { group, .. } => Stored::UserGroup(group),
-        Item::Set { set, .. } => Stored::Set(set),
-        Item::Role { role, .. } => Stored::Role(role),
-        Item::Application { application, .. } => Stored::Application(application),
-        Item::Settings { settings } => Stored::Settings(settings),
-        Item::Override { over } => Stored::Override(over),
-        Item::Proposal { proposal } => Stored::Proposal(proposal),
-        Item::Platform { platform } => Stored::Platform(platform),
-        Item::Credential { credential } => Stored::Credential(credential),
+        Item::Org { org, .. } => Object::Org(org),
+        Item::Zone { zone, .. } => Object::Zone(zone),
+        Item::Concept { concept, .. } => Object::Concept(concept),
+        Item::Store { store, .. } => Object::Store(store),
+        Item::Till { till, .. } => Object::Till(till),
+        Item::Resource { resource, .. } => Object::Resource(resource),
+        Item::Endpoint { endpoint } => Object::Endpoint(endpoint),
+        Item::Group { group, .. } => Object::Group(group),
+        Item::User { user } => Object::User(user),
+        Item::Entity { entity, .. } => Object::Entity(entity),
+        Item::Control { control, .. } => Object::Control(control),
+        Item::UserGroup { group, .. } => Object::UserGroup(group),
+        Item::Set { set, .. } => Object::Set(set),
+        Item::Role { role, .. } => Object::Role(role),
+        Item::Application { application, .. } => Object::Application(application),
+        Item::Settings { settings } => Object::Settings(settings),
+        Item::Override { over } => Object::Override(over),
+        Item::Proposal { proposal } => Object::Proposal(proposal),
+        Item::Platform { platform } => Object::Platform(platform),
+        Item::Credential { credential } => Object::Credential(credential),
         Item::Scope { .. } | Item::Module { .. } | Item::Privilege { .. } => return None,
     })
 }

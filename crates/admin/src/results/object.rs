@@ -13,9 +13,9 @@ use bailiwick_policy::issuer::{EmailVerification, Issuer, IssuerOptions, KeySour
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::name::Name;
 use bailiwick_policy::object::{
-    Credential, Endpoint, Group, GroupKind, Meta, Override, Platform, Proposal, Settings, Store,
+    Credential, Endpoint, Group, GroupKind, Meta, Object, Override, Platform, Proposal, Settings,
+    Store,
 };
-use bailiwick_policy::stored::Stored;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -46,8 +46,8 @@ pub struct ObjectRecord {
     pub revision: Revision,
 }
 
-impl From<&Stored> for ObjectRecord {
-    fn from(object: &Stored) -> Self {
+impl From<&Object> for ObjectRecord {
+    fn from(object: &Object) -> Self {
         let Meta { created_by, created_at, updated_by, updated_at, revision } =
             object.meta().clone();
         Self { fields: object.into(), created_by, created_at, updated_by, updated_at, revision }
@@ -89,71 +89,71 @@ pub enum ObjectFields {
     Proposal(ProposalRecord),
 }
 
-impl From<&Stored> for ObjectFields {
-    fn from(object: &Stored) -> Self {
+impl From<&Object> for ObjectFields {
+    fn from(object: &Object) -> Self {
         match object {
-            Stored::Cluster(cluster) => Self::Cluster {
+            Object::Cluster(cluster) => Self::Cluster {
                 id: cluster.id.clone(),
                 incarnation: cluster.incarnation,
                 catalogue: cluster.catalogue,
                 retired_nodes: cluster.retired_nodes.clone(),
             },
-            Stored::Org(org) => Self::Org(OrgRecord {
+            Object::Org(org) => Self::Org(OrgRecord {
                 org: org.org.clone(),
                 name: org.name.clone(),
                 active: org.active,
                 default_group: org.default_group.clone(),
                 default_observe: org.default_observe,
             }),
-            Stored::Zone(zone) => Self::Zone(TreeNodeRecord {
+            Object::Zone(zone) => Self::Zone(TreeNodeRecord {
                 code: zone.code.to_string(),
                 name: zone.name.clone(),
                 parent: zone.parent.as_ref().map(ToString::to_string),
                 active: !zone.suspended,
             }),
-            Stored::Concept(concept) => Self::Concept(TreeNodeRecord {
+            Object::Concept(concept) => Self::Concept(TreeNodeRecord {
                 code: concept.code.to_string(),
                 name: concept.name.clone(),
                 parent: concept.parent.as_ref().map(ToString::to_string),
                 active: !concept.suspended,
             }),
-            Stored::Store(store) => Self::Store(store.as_ref().into()),
-            Stored::Till(till) => Self::Till(TillRecord {
+            Object::Store(store) => Self::Store(store.as_ref().into()),
+            Object::Till(till) => Self::Till(TillRecord {
                 id: format!("{}/{}", till.store, till.code),
                 store: till.store.clone(),
                 code: till.code.clone(),
                 name: till.name.clone(),
                 active: till.active,
             }),
-            Stored::Resource(resource) => Self::Resource {
+            Object::Resource(resource) => Self::Resource {
                 name: resource.id.clone(),
                 description: resource.description.clone(),
             },
-            Stored::Endpoint(endpoint) => Self::Endpoint(endpoint.as_ref().into()),
-            Stored::Group(group) => Self::AccessGroup(group.as_ref().into()),
-            Stored::User(user) => Self::User(Box::new(user.as_ref().into())),
-            Stored::Credential(credential) => Self::Credential(credential.as_ref().into()),
-            Stored::Attachment(it) => {
+            Object::Endpoint(endpoint) => Self::Endpoint(endpoint.as_ref().into()),
+            Object::Group(group) => Self::AccessGroup(group.as_ref().into()),
+            Object::User(user) => Self::User(Box::new(user.as_ref().into())),
+            Object::Credential(credential) => Self::Credential(credential.as_ref().into()),
+            Object::Attachment(it) => {
                 Self::Attachment(Box::new(AttachedFields::new(&[], [&it.value])))
             }
-            Stored::Record(record) => Self::Record(Box::new((&record.value).into())),
-            Stored::Rule(rule) => Self::Rule(rule.as_ref().into()),
-            Stored::Hours(hours) => Self::Hours(hours.as_ref().into()),
-            Stored::Tombstone(tombstone) => Self::Retired { id: tombstone.what.clone() },
-            Stored::Erasure(marker) => Self::Retired { id: marker.key().into() },
-            Stored::Scope(scope) => Self::Scope(scope.as_ref().into()),
-            Stored::Entity(entity) => Self::Entity(entity.as_ref().into()),
-            Stored::Control(control) => Self::AccessControl(control.as_ref().into()),
-            Stored::UserGroup(group) => Self::UserGroup(group.as_ref().into()),
-            Stored::Set(set) => Self::PermissionSet(set.as_ref().into()),
-            Stored::Role(role) => Self::Role(role.as_ref().into()),
-            Stored::Application(application) => Self::Application(application.as_ref().into()),
-            Stored::Override(over) => Self::BreakGlass(over.as_ref().into()),
-            Stored::Settings(settings) => Self::Settings(settings.as_ref().into()),
-            Stored::AuditRetention(it) => Self::AuditRetention(it.value.into()),
-            Stored::Platform(platform) => Self::Catalogue(platform.as_ref().into()),
-            Stored::Clock(clock) => Self::Clock { tick: clock.tick },
-            Stored::Proposal(proposal) => Self::Proposal(proposal.as_ref().into()),
+            Object::Record(record) => Self::Record(Box::new((&record.value).into())),
+            Object::Rule(rule) => Self::Rule(rule.as_ref().into()),
+            Object::Hours(hours) => Self::Hours(hours.as_ref().into()),
+            Object::Tombstone(tombstone) => Self::Retired { id: tombstone.what.clone() },
+            Object::Erasure(marker) => Self::Retired { id: marker.key().into() },
+            Object::Scope(scope) => Self::Scope(scope.as_ref().into()),
+            Object::Entity(entity) => Self::Entity(entity.as_ref().into()),
+            Object::Control(control) => Self::AccessControl(control.as_ref().into()),
+            Object::UserGroup(group) => Self::UserGroup(group.as_ref().into()),
+            Object::Set(set) => Self::PermissionSet(set.as_ref().into()),
+            Object::Role(role) => Self::Role(role.as_ref().into()),
+            Object::Application(application) => Self::Application(application.as_ref().into()),
+            Object::Override(over) => Self::BreakGlass(over.as_ref().into()),
+            Object::Settings(settings) => Self::Settings(settings.as_ref().into()),
+            Object::AuditRetention(it) => Self::AuditRetention(it.value.into()),
+            Object::Platform(platform) => Self::Catalogue(platform.as_ref().into()),
+            Object::Clock(clock) => Self::Clock { tick: clock.tick },
+            Object::Proposal(proposal) => Self::Proposal(proposal.as_ref().into()),
         }
     }
 }

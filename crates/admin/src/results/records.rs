@@ -1,6 +1,6 @@
 //! Workflow records, as audit log entries and other changes show them.
 
-use bailiwick_policy::stored::RecordValue;
+use bailiwick_policy::object::RecordValue;
 use serde::Serialize;
 
 use super::reviews::{ReviewFields, ReviewedUserFields};

@@ -6,8 +6,8 @@ use bailiwick_policy::ids::Revision;
 use bailiwick_policy::model::access_rule::AccessRule;
 use bailiwick_policy::model::hours::{Hours, Opening};
 use bailiwick_policy::model::local_limits::{LocalLimit, LocalLimits};
+use bailiwick_policy::object::Object;
 use bailiwick_policy::place::Place;
-use bailiwick_policy::stored::Stored;
 use bailiwick_rpc::api::ObjectRowsReply;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -88,7 +88,7 @@ impl From<ObjectRowsReply> for RuleList {
 impl From<ObjectRowsReply> for HoursList {
     fn from(reply: ObjectRowsReply) -> Self {
         let hours = reply.rows.into_iter().filter_map(|object| match object {
-            Stored::Hours(hours) => Some(hours.as_ref().into()),
+            Object::Hours(hours) => Some(hours.as_ref().into()),
             _newer => None,
         });
         Self { hours: hours.collect(), revision: reply.revision }
@@ -125,12 +125,12 @@ impl From<&LocalLimit> for LimitRecord {
 
 impl WrittenRule {
     /// The rules in the rows of a reply.
-    pub fn all(rows: impl IntoIterator<Item = Stored>) -> Vec<Self> {
+    pub fn all(rows: impl IntoIterator<Item = Object>) -> Vec<Self> {
         let mut all: Vec<Self> = Vec::new();
         for object in rows {
             if let (Some((_, limits)), Some(last)) = (object.local_limits(), all.last_mut()) {
                 last.limits = limits.clone();
-            } else if let Stored::Rule(rule) = object {
+            } else if let Object::Rule(rule) = object {
                 all.push(Self { rule, limits: LocalLimits::default() });
             }
         }

@@ -8,7 +8,7 @@ use bailiwick_admin::yaml::Budget;
 use bailiwick_policy::action_table::Table;
 use bailiwick_policy::condition::parse_all;
 use bailiwick_policy::ids::ScopeId;
-use bailiwick_policy::stored::{Attachment, AttachmentEdit, AttachmentKind, AttachmentValue};
+use bailiwick_policy::object::{Attachment, AttachmentEdit, AttachmentKind, AttachmentValue};
 
 use super::scopes::entity_id;
 use crate::args::ActionsVerb;

@@ -1,8 +1,8 @@
 //! Reads what a proposal or a schedule will do, or has warned of.
 
 use bailiwick_policy::ids::ObjectId;
+use bailiwick_policy::object::Delta;
 use bailiwick_policy::schedule::ScheduleStatus;
-use bailiwick_policy::stored::Delta;
 use bailiwick_rpc::api::{ApiError, At, AuditEntry};
 use bailiwick_rpc::call::{DeferredPreviewReply, DeferredPreviewRequest};
 

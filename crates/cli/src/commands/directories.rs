@@ -9,7 +9,7 @@ use bailiwick_admin::directories::DirectoryRef;
 use bailiwick_admin::keys::{self, Lifetime, Rotation};
 use bailiwick_policy::command::{Command, NewKey};
 use bailiwick_policy::ids::ObjectId;
-use bailiwick_policy::stored::{Attachment, AttachmentKind};
+use bailiwick_policy::object::{Attachment, AttachmentKind};
 use bailiwick_rpc::api::{ApiError, AttachmentsRequest, DirectoriesRequest};
 use bailiwick_rpc::token::Token;
 

@@ -4,7 +4,7 @@ use bailiwick_admin::results::exclusions::ExclusionList;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::exclusion::Exclusion;
 use bailiwick_policy::ids::{ObjectId, OrgCode};
-use bailiwick_policy::stored::AttachmentEdit;
+use bailiwick_policy::object::AttachmentEdit;
 
 use super::bundle::{self, Kind};
 use crate::args::ExclusionVerb;

@@ -9,10 +9,10 @@ use bailiwick_policy::follower::{self, Follower};
 use bailiwick_policy::ids::{CredentialId, ObjectId};
 use bailiwick_policy::limits::ATTACHMENT_EDITS_MAX;
 use bailiwick_policy::mutation::Mutation;
+use bailiwick_policy::object::{AttachmentEdit, AttachmentKind, AttachmentValue};
 use bailiwick_policy::place::Place;
 use bailiwick_policy::report::fleet::FollowerRow;
 use bailiwick_policy::selector::Selector;
-use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, AttachmentValue};
 use bailiwick_rpc::call::FollowersRequest;
 use bailiwick_rpc::token::Token;
 

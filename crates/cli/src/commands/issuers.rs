@@ -10,8 +10,8 @@ use bailiwick_policy::issuer::{
     EmailVerification, Issuer, IssuerOptions, IssuerOptionsEdit, KeySet, KeySource, PublicKey,
     SignIn, TokenSubject,
 };
+use bailiwick_policy::object::AttachmentValue;
 use bailiwick_policy::report::list::Item;
-use bailiwick_policy::stored::AttachmentValue;
 use bailiwick_rpc::api::{ApiError, At, AttachmentsRequest};
 use serde::Serialize;
 use serde_json::json;

@@ -11,8 +11,8 @@ use bailiwick_policy::model::access_rule::{
 };
 use bailiwick_policy::model::local_limits::{LimitCommand, LocalLimit};
 use bailiwick_policy::mutation::Mutation;
+use bailiwick_policy::object::Object;
 use bailiwick_policy::place::Place;
-use bailiwick_policy::stored::Stored;
 use bailiwick_rpc::api::{ApiError, At, RuleFilter};
 
 use super::{bundle, nothing_to_change};
@@ -156,7 +156,7 @@ async fn show(context: &Context<'_>, id: &RuleId) -> Result<ItemView, CliError> 
     let (written, at_revision) = get(context, id, context.at()).await?;
 
     let fields = ObjectFields::Rule((&written).into());
-    let object = Some(ObjectRecord { fields, ..(&Stored::Rule(written.rule)).into() });
+    let object = Some(ObjectRecord { fields, ..(&Object::Rule(written.rule)).into() });
     let item = ItemRecord { object, details: None, attached: AttachedFields::default() };
     Ok(ItemView { item, related: None, at_revision })
 }

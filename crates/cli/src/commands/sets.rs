@@ -3,10 +3,10 @@
 use bailiwick_admin::results::item::{HoldingGroup, ItemView, Related};
 use bailiwick_policy::command::{Command, Reference};
 use bailiwick_policy::ids::{ModuleId, ObjectId};
+use bailiwick_policy::object::AttachmentEdit;
 use bailiwick_policy::permission::{Actions, ModuleGrant};
 use bailiwick_policy::reassignment::Transferable;
 use bailiwick_policy::report::list::{Item, List};
-use bailiwick_policy::stored::AttachmentEdit;
 use bailiwick_rpc::api::At;
 
 use super::bundle::{self, Kind};

@@ -8,14 +8,13 @@ use bailiwick_policy::codec::Compound;
 use bailiwick_policy::command::{Command, Field, PutMode, UserRow, Verb};
 use bailiwick_policy::ids::{ObjectId, OrgCode, UserId};
 use bailiwick_policy::limits::COMPOUND_PARTS_MAX;
-use bailiwick_policy::object::Profile;
+use bailiwick_policy::object::{AttachmentValue, Profile};
 use bailiwick_policy::permission::Permission;
 use bailiwick_policy::place::Place;
 use bailiwick_policy::reassignment::Reassignment;
 use bailiwick_policy::report::list::{Item, List};
 use bailiwick_policy::report::names::NameKind;
 use bailiwick_policy::selector::UserSelector;
-use bailiwick_policy::stored::AttachmentValue;
 use bailiwick_rpc::api::RuleFilter;
 use bailiwick_rpc::token::Token;
 

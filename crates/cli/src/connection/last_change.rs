@@ -108,7 +108,7 @@ fn is_later(one: &Receipt, other: &Receipt) -> bool {
 #[cfg(test)]
 mod tests {
     use bailiwick_policy::ids::Revision;
-    use bailiwick_policy::stored::Delta;
+    use bailiwick_policy::object::Delta;
 
     use super::*;
     use crate::api::CallError;

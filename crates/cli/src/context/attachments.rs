@@ -8,9 +8,9 @@ use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
 use bailiwick_policy::labels::{LabelEdits, LabelKey, LabelValue};
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
+use bailiwick_policy::object::{Attachment, AttachmentEdit, AttachmentKind, AttachmentValue};
 use bailiwick_policy::report::attachments::kinds_of;
 use bailiwick_policy::report::list::Item;
-use bailiwick_policy::stored::{Attachment, AttachmentEdit, AttachmentKind, AttachmentValue};
 use bailiwick_rpc::api::{At, AttachmentsRequest};
 
 use crate::api::{Api, CallError};

@@ -2,8 +2,7 @@
 
 use bailiwick_admin::results::people::GroupSet;
 use bailiwick_policy::ids::{ObjectId, OrgCode, Revision, UserGroupId};
-use bailiwick_policy::object::SetGrant;
-use bailiwick_policy::stored::{Attachment, AttachmentKind, AttachmentValue};
+use bailiwick_policy::object::{Attachment, AttachmentKind, AttachmentValue, SetGrant};
 use bailiwick_rpc::api::{ApiError, At, AttachmentsRequest, RightsRequest};
 
 use crate::api::{Api, CallError};

@@ -2,7 +2,7 @@
 
 use bailiwick_policy::ids::OrgCode;
 use bailiwick_policy::model::hours::Hours;
-use bailiwick_policy::stored::Stored;
+use bailiwick_policy::object::Object;
 use bailiwick_rpc::api::{At, HoursFilter, RowsReply, RowsRequest};
 use bailiwick_rpc::call::Call;
 use serde::Serialize;
@@ -64,7 +64,7 @@ pub(crate) async fn read_hours(
 ) -> Result<Vec<Hours>, CallError> {
     let objects = read_all(api, org, HoursFilter::All, at).await?.rows;
     let hours = objects.into_iter().filter_map(|object| match object {
-        Stored::Hours(hours) => Some((*hours).clone()),
+        Object::Hours(hours) => Some((*hours).clone()),
         _newer => None,
     });
     Ok(hours.collect())

@@ -5,10 +5,10 @@ use std::path::Path;
 use bailiwick_admin::export::{ExportKind, ExportTable};
 use bailiwick_policy::ids::{ObjectId, OrgCode};
 use bailiwick_policy::impact::counted;
+use bailiwick_policy::object::AttachmentKind;
 use bailiwick_policy::report::list::{GroupFilter, Item};
 use bailiwick_policy::selector::Selector;
 use bailiwick_policy::state::Via;
-use bailiwick_policy::stored::AttachmentKind;
 use bailiwick_rpc::api::{At, AttachmentsRequest};
 use serde_json::json;
 

@@ -3,9 +3,8 @@
 
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::ObjectId;
-use bailiwick_policy::object::CredentialKind;
+use bailiwick_policy::object::{CredentialKind, Delta, Object};
 use bailiwick_policy::plan::is_undoable;
-use bailiwick_policy::stored::{Delta, Stored};
 use bailiwick_rpc::api::PreviewReply;
 
 pub(crate) const IRREVERSIBLE: &str = "warning: an undo cannot restore all of this access";
@@ -39,7 +38,7 @@ pub(crate) fn cannot_be_undone(command: &Command, preview: Option<&PreviewReply>
 /// Whether a change revokes a key or a token. An unused invitation can simply be issued again.
 pub fn ends_sign_in(change: &Delta) -> bool {
     match (&change.before, &change.after) {
-        (Some(Stored::Credential(before)), Some(Stored::Credential(after))) => {
+        (Some(Object::Credential(before)), Some(Object::Credential(after))) => {
             !before.revoked
                 && after.revoked
                 && !matches!(after.kind, CredentialKind::Invitation { .. })

@@ -15,8 +15,8 @@ pub use bailiwick_admin::results::item::object_of;
 use bailiwick_admin::results::object::{ObjectFields, ObjectRecord};
 use bailiwick_policy::access::Grant;
 use bailiwick_policy::impact::{Impact, PeopleRow, PlacesRow, counted};
+use bailiwick_policy::object::{Delta, Object};
 use bailiwick_policy::report::list::Item;
-use bailiwick_policy::stored::{Delta, Stored};
 use bailiwick_rpc::api::MemberSets;
 use indicatif::HumanCount;
 use serde::Serialize;
@@ -40,7 +40,7 @@ pub fn fields(record: &impl Serialize) -> Value {
     serde_json::to_value(record).unwrap_or_default()
 }
 
-fn object(object: &Stored) -> Value {
+fn object(object: &Object) -> Value {
     fields(&ObjectRecord::from(object))
 }
 
@@ -299,7 +299,7 @@ pub fn change_lines(change: impl Into<ChangeRecord>) -> Vec<String> {
 /// Describes what others have made of an object since a change was made from it: each field as it
 /// was, as the change sets it, and as it is now. True marks the name of a field that both have
 /// changed.
-pub fn three_way_diff(mine: &Delta, theirs: Option<&Stored>) -> Vec<(String, bool)> {
+pub fn three_way_diff(mine: &Delta, theirs: Option<&Object>) -> Vec<(String, bool)> {
     let states = [mine.before.as_ref(), mine.after.as_ref(), theirs]
         .map(|state| state.map(texts).unwrap_or_default());
     let names: BTreeSet<&String> = states.iter().flat_map(BTreeMap::keys).collect();
@@ -321,7 +321,7 @@ pub fn three_way_diff(mine: &Delta, theirs: Option<&Stored>) -> Vec<(String, boo
 
 /// The fields of an object as texts, with one for each cell of a group's matrix. Leaves out who
 /// changed the object, and when.
-fn texts(of: &Stored) -> BTreeMap<String, String> {
+fn texts(of: &Object) -> BTreeMap<String, String> {
     let value = match ObjectFields::from(of) {
         ObjectFields::Attachment(fields) => Value::Object(attached(&fields)),
         _ => object(of),
@@ -333,7 +333,7 @@ fn texts(of: &Stored) -> BTreeMap<String, String> {
         .filter(|(name, value)| !is_meta(name) && !blank(value));
     let mut texts: BTreeMap<String, String> =
         fields.map(|(name, value)| (name.replace('_', " "), word(value))).collect();
-    if let Stored::Group(group) = of {
+    if let Object::Group(group) = of {
         texts.remove("grants");
         let narrow = |grant: &Grant| {
             grant.narrow.as_ref().map(|narrow| format!(", {narrow}")).unwrap_or_default()
@@ -467,8 +467,8 @@ mod tests {
     use bailiwick_policy::object::{Credential, CredentialKind, Meta, Secret, Store};
     use std::sync::Arc;
 
-    fn store(name: &str, group: Option<&str>) -> Stored {
-        Stored::Store(Arc::new(Store {
+    fn store(name: &str, group: Option<&str>) -> Object {
+        Object::Store(Arc::new(Store {
             org: "acme".parse().expect("a code"),
             code: "north-7".parse().expect("a code"),
             name: name.parse().expect("a name"),
@@ -495,7 +495,7 @@ mod tests {
 
     #[test]
     fn a_field_that_both_have_changed_is_marked() {
-        let diff = |mine: Stored, theirs: Stored| {
+        let diff = |mine: Object, theirs: Object| {
             three_way_diff(
                 &Delta { before: Some(store("Hexham", None)), after: Some(mine) },
                 Some(&theirs),
@@ -516,7 +516,7 @@ mod tests {
 
     #[test]
     fn no_secret_is_shown() {
-        let credential = Stored::Credential(Arc::new(Credential {
+        let credential = Object::Credential(Arc::new(Credential {
             id: "gateway-1".parse().expect("an id"),
             label: "Gateway".parse().expect("a name"),
             kind: CredentialKind::Operator,

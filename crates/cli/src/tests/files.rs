@@ -6,8 +6,7 @@ use std::os::fd::AsRawFd;
 
 use bailiwick_policy::document::Document;
 use bailiwick_policy::ids::CredentialId;
-use bailiwick_policy::object::{Credential, CredentialKind};
-use bailiwick_policy::stored::Stored;
+use bailiwick_policy::object::{Credential, CredentialKind, Object};
 
 use super::{Exit, ReadLine, Seen, shelled as bailiwick};
 use crate::api::CallError;
@@ -853,7 +852,7 @@ fn an_org_is_exported_by_whoever_sees_all_of_it() {
             user: user.parse().expect("an id"),
         };
         let made = (**fake.state.borrow().credentials.get(id).expect("it")).clone();
-        fake.state.borrow_mut().put(&Stored::Credential(Credential { kind, ..made }.into()));
+        fake.state.borrow_mut().put(&Object::Credential(Credential { kind, ..made }.into()));
         fake.copy().acting_as(id.clone())
     };
     let part = path(&fake, "part.yaml");

@@ -3,10 +3,9 @@
 use bailiwick_admin::results::matrix::MatrixReader;
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::ids::{OrgCode, Revision};
-use bailiwick_policy::object::{SetGrant, UserMore};
+use bailiwick_policy::object::{Object, SetGrant, UserMore};
 use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::report::matrix::{MatrixKind, MatrixQuery, Viewpoint, matrix};
-use bailiwick_policy::stored::Stored;
 use serde_json::json;
 
 use super::{Seen, bailiwick, done};
@@ -172,7 +171,7 @@ fn add_users(fake: &Fake, count: usize, places: &[Place]) {
         kit.with_more(UserMore { places: vec![Place::Org], sets, ..UserMore::default() });
     for number in 0..count {
         user.id = format!("copy-{number}").parse().expect("an ID");
-        fake.state.borrow_mut().put(&Stored::User(user.clone().into()));
+        fake.state.borrow_mut().put(&Object::User(user.clone().into()));
     }
 }
 

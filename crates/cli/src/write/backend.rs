@@ -5,8 +5,8 @@ use bailiwick_admin::policy_tests::Checker;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
 use bailiwick_policy::model::hours::Hours;
+use bailiwick_policy::object::Attachment;
 use bailiwick_policy::report::list::{Item, List};
-use bailiwick_policy::stored::Attachment;
 use bailiwick_rpc::api::{
     At, AttachmentsRequest, OutcomeReply, PreviewReply, PreviewRequest, RowFault, SubmitRequest,
     TestChecksReply, TestChecksRequest, encode_command,

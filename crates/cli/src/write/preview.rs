@@ -3,7 +3,7 @@
 use bailiwick_admin::results::change::{ChangeRecord, ImpactReport};
 use bailiwick_policy::ids::Revision;
 use bailiwick_policy::impact::counted;
-use bailiwick_policy::stored::{Delta, Stored};
+use bailiwick_policy::object::{Delta, Object};
 use bailiwick_rpc::api::PreviewReply;
 use serde::{Serialize, Serializer};
 
@@ -130,5 +130,5 @@ pub fn impact_lines(reply: &PreviewReply) -> Vec<String> {
 }
 
 fn removes_user(change: &Delta) -> bool {
-    matches!((&change.before, &change.after), (Some(Stored::User(_)), None))
+    matches!((&change.before, &change.after), (Some(Object::User(_)), None))
 }

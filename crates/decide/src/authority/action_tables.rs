@@ -3,9 +3,9 @@
 
 use bailiwick_model::action_table::STAND_IN_PREFIX;
 use bailiwick_model::ids::{EntityId, ObjectId};
+use bailiwick_model::object::{Delta, Object};
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::state::OrgState;
-use bailiwick_model::stored::{Delta, Stored};
 
 use super::rights::AdminRights;
 
@@ -62,7 +62,7 @@ fn check_time_zones(old: &OrgState, new: &OrgState, changes: &[Delta]) -> Result
 /// Whether a store code gets another time zone, or can get one afterwards.
 pub(super) fn may_change_time_zone(old: &OrgState, new: &OrgState, change: &Delta) -> bool {
     match (&change.before, &change.after) {
-        (Some(_), Some(Stored::Store(store))) => {
+        (Some(_), Some(Object::Store(store))) => {
             old.time_zone(store.code.as_str()) != new.time_zone(store.code.as_str())
         }
         _other => recycles_store_code(old, new, change),

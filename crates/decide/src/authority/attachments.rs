@@ -7,11 +7,11 @@ use bailiwick_model::admin_module::AdminModule;
 use bailiwick_model::codec::IdKind;
 use bailiwick_model::ids::ObjectId;
 use bailiwick_model::not_found;
+use bailiwick_model::object::{AttachmentKind, Delta};
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::permission::Action;
 use bailiwick_model::place::Place;
 use bailiwick_model::state::State;
-use bailiwick_model::stored::{AttachmentKind, Delta};
 
 use super::rights::AdminRights;
 use super::visibility::sees;

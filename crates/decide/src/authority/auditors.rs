@@ -2,10 +2,9 @@
 
 use bailiwick_model::bundles::grants_of_set;
 use bailiwick_model::ids::ObjectId;
-use bailiwick_model::object::{SetGrant, User, UserType};
+use bailiwick_model::object::{Delta, SetGrant, User, UserType};
 use bailiwick_model::outcome::Rejection;
 use bailiwick_model::state::OrgState;
-use bailiwick_model::stored::Delta;
 
 use super::rights::{AdminRights, reserved};
 

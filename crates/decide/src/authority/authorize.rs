@@ -10,14 +10,13 @@ use bailiwick_model::credential::Principal;
 use bailiwick_model::ids::{CredentialId, ObjectId, OrgCode, StoreCode, UserId};
 use bailiwick_model::mutation::{Mutation, Operation, Sender, Submission};
 use bailiwick_model::not_found;
-use bailiwick_model::object::{CredentialKind, UserType};
+use bailiwick_model::object::{CredentialKind, Delta, UserType};
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::permission::Action;
 use bailiwick_model::place::Place;
 use bailiwick_model::place_set::PlaceSet;
 use bailiwick_model::sign_in::{SignInCommand, has_node_prefix, rescuing_node};
 use bailiwick_model::state::State;
-use bailiwick_model::stored::Delta;
 
 use super::requirements::{
     Requirement, Requirements, change_requirements, requirements, worst_case_requirements,

@@ -7,10 +7,11 @@ use std::collections::BTreeSet;
 use bailiwick_model::command::Actor;
 use bailiwick_model::directory::{Directory, Link};
 use bailiwick_model::ids::{ApplicationId, ObjectId, OrgCode, UserGroupId};
-use bailiwick_model::object::{CredentialKind, Membership, User, UserMore, UserType};
+use bailiwick_model::object::{
+    AttachmentKind, CredentialKind, Delta, Membership, Object, User, UserMore, UserType,
+};
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::state::State;
-use bailiwick_model::stored::{AttachmentKind, Delta, Stored};
 use bailiwick_model::temporary_places::permanent;
 
 use super::rights::AdminRights;
@@ -62,7 +63,7 @@ pub(super) fn check_not_owner(
 ) -> Result<(), Rejection> {
     for object in changes.iter().filter_map(Delta::object) {
         let holder = match object {
-            Stored::Credential(credential) => credential.kind.holder(),
+            Object::Credential(credential) => credential.kind.holder(),
             other => other.id(),
         };
         if let ObjectId::Application(org, id) = &holder
@@ -87,7 +88,7 @@ pub(super) fn records_suspension(
     let (Some(old), Some(new)) = (link(rights.state, target), link(after, target)) else {
         return false;
     };
-    let Some(Stored::User(user)) = rights.state.get(target) else { return false };
+    let Some(Object::User(user)) = rights.state.get(target) else { return false };
     new.suspended && old.has_same_attributes(new) && rights.manages(&user)
 }
 
@@ -127,22 +128,22 @@ impl DirectoryScope<'_> {
 
         let is_owned = change.id().is_some_and(|id| self.owns(&id));
         match (&change.before, &change.after) {
-            (Some(Stored::User(before)), Some(Stored::User(after))) => {
+            (Some(Object::User(before)), Some(Object::User(after))) => {
                 is_owned && self.keeps_access(before.user_type, before.more(), after)
             }
-            (None, Some(Stored::User(user))) => {
+            (None, Some(Object::User(user))) => {
                 let defaults =
                     UserMore { places: self.settings.places.clone(), ..UserMore::default() };
                 is_owned && self.keeps_access(UserType::Standard, &defaults, user)
             }
-            (Some(Stored::UserGroup(before)), Some(Stored::UserGroup(after))) => {
+            (Some(Object::UserGroup(before)), Some(Object::UserGroup(after))) => {
                 is_owned && before.controls == after.controls
             }
-            (None, Some(Stored::UserGroup(group))) => is_owned && group.controls.is_empty(),
-            (Some(Stored::User(_) | Stored::UserGroup(_)), None) => is_owned,
+            (None, Some(Object::UserGroup(group))) => is_owned && group.controls.is_empty(),
+            (Some(Object::User(_) | Object::UserGroup(_)), None) => is_owned,
             // These accompany a removal or a deactivation, and grant nothing.
-            (None, Some(Stored::Tombstone(_))) | (Some(Stored::Proposal(_)), None) => true,
-            (Some(_), Some(Stored::Credential(credential))) => credential.revoked,
+            (None, Some(Object::Tombstone(_))) | (Some(Object::Proposal(_)), None) => true,
+            (Some(_), Some(Object::Credential(credential))) => credential.revoked,
             _other => false,
         }
     }
@@ -204,7 +205,7 @@ fn check_other_actor(state: &State, after: &State, change: &Delta) -> Result<(),
         };
     }
 
-    if let Some(Stored::User(user)) = &change.after {
+    if let Some(Object::User(user)) = &change.after {
         check_memberships(state, after, change.before.as_ref(), user)?;
     }
     check_linked_object(state, change)
@@ -226,8 +227,8 @@ fn check_linked_object(state: &State, change: &Delta) -> Result<(), Rejection> {
     };
 
     let field = match (before, after) {
-        (Stored::User(old), Stored::User(new)) => changed_field(old, new),
-        (Stored::UserGroup(old), Stored::UserGroup(new)) => {
+        (Object::User(old), Object::User(new)) => changed_field(old, new),
+        (Object::UserGroup(old), Object::UserGroup(new)) => {
             (old.name != new.name).then_some("the name")
         }
         _other => None,
@@ -249,11 +250,11 @@ fn changed_field(old: &User, new: &User) -> Option<&'static str> {
 fn check_memberships(
     state: &State,
     after: &State,
-    before: Option<&Stored>,
+    before: Option<&Object>,
     user: &User,
 ) -> Result<(), Rejection> {
     let blank = UserMore::default();
-    let had = if let Some(Stored::User(before)) = before { before.more() } else { &blank };
+    let had = if let Some(Object::User(before)) = before { before.more() } else { &blank };
     for id in changed_groups(had, user.more()) {
         let group = ObjectId::UserGroup(user.org.clone(), id.clone());
         let Some(group_link) = link(state, &group) else { continue };

@@ -3,11 +3,10 @@
 
 use bailiwick_model::command::Actor;
 use bailiwick_model::ids::{ObjectId, Revision, UserId};
-use bailiwick_model::object::{CredentialKind, User};
+use bailiwick_model::object::{AttachmentValue, CredentialKind, Delta, Object, RecordValue, User};
 use bailiwick_model::outcome::AuditRow;
 use bailiwick_model::place::Place;
 use bailiwick_model::state::OrgState;
-use bailiwick_model::stored::{AttachmentValue, Delta, RecordValue, Stored};
 
 use crate::authority::rights::AdminRights;
 
@@ -43,13 +42,13 @@ impl<'a> FormerStaff<'a> {
             return self.hides_user(user) || (may_have_moved && self.names_other_places(change));
         }
         let mut versions = change.before.iter().chain(&change.after);
-        versions.any(|it| matches!(it, Stored::User(user) if self.hides_user(user)))
+        versions.any(|it| matches!(it, Object::User(user) if self.hides_user(user)))
     }
 
     /// Whether a change lists a membership at a place that is not the viewer's.
     fn names_other_places(&self, change: &Delta) -> bool {
         let versions = change.before.iter().chain(&change.after);
-        versions.filter_map(Stored::attachment).any(|attachment| match &attachment.value {
+        versions.filter_map(Object::attachment).any(|attachment| match &attachment.value {
             AttachmentValue::PlacedMemberships(all) => {
                 all.iter().any(|membership| !self.rights.reaches(&membership.place))
             }

@@ -9,12 +9,11 @@ use std::collections::BTreeSet;
 
 use bailiwick_model::group_sets::group_of_sets;
 use bailiwick_model::ids::{SetId, UserGroupId};
-use bailiwick_model::object::{SetGrant, User};
+use bailiwick_model::object::{Delta, Object, SetGrant, User};
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::{Bounds, Place};
 use bailiwick_model::place_set::PlaceSet;
 use bailiwick_model::state::OrgState;
-use bailiwick_model::stored::{Delta, Stored};
 
 use super::rights::AdminRights;
 
@@ -27,7 +26,7 @@ pub(super) fn check(
     for change in changes {
         match change.object() {
             // Removing a user has its own requirements.
-            Some(Stored::User(user)) if change.after.is_some() => {
+            Some(Object::User(user)) if change.after.is_some() => {
                 check_memberships(rights, after, user)?;
             }
             Some(object) => {

@@ -7,12 +7,11 @@ use std::sync::Arc;
 use bailiwick_model::command::Actor;
 use bailiwick_model::ids::{ControlId, ObjectId, SetId, Tick};
 use bailiwick_model::limits::EXAMPLES_MAX;
-use bailiwick_model::object::{ControlGrant, User, UserType};
+use bailiwick_model::object::{ControlGrant, Delta, Object, User, UserType};
 use bailiwick_model::place::{Bounds, Place};
 use bailiwick_model::place_set::PlaceSet;
 use bailiwick_model::reach::Reach;
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::stored::{Delta, Stored};
 use bailiwick_model::temporary_places::has_time_left;
 
 use crate::authority::requirements::control_places;
@@ -49,7 +48,7 @@ pub fn inactive_sets<'a>(
 pub fn warnings(state: &State, changes: &[Delta], actor: &Actor) -> Vec<Arc<str>> {
     let assignments = changes
         .iter()
-        .filter(|change| matches!(change.after, Some(Stored::User(_) | Stored::UserGroup(_))));
+        .filter(|change| matches!(change.after, Some(Object::User(_) | Object::UserGroup(_))));
 
     let mut warnings = Vec::new();
     for change in assignments.take(CHANGES_MAX) {
@@ -102,7 +101,7 @@ pub fn warn_of_lost_places(state: &State, changes: &[Delta], actor: &Actor) -> V
 }
 
 fn lost_places_warning(state: &State, viewer: &Viewer, change: &Delta) -> Option<Arc<str>> {
-    let (Some(Stored::User(old)), Some(Stored::User(new))) = (&change.before, &change.after) else {
+    let (Some(Object::User(old)), Some(Object::User(new))) = (&change.before, &change.after) else {
         return None;
     };
     if old.more().places == new.more().places || new.user_type == UserType::Owner {
@@ -197,17 +196,17 @@ fn first_few(all: impl IntoIterator<Item = impl ToString>) -> String {
 /// Returns the controls of a user or a user group with their places, and the users who have them.
 fn controls<'a>(
     org: &'a OrgState,
-    object: Option<&'a Stored>,
+    object: Option<&'a Object>,
 ) -> (BTreeSet<(&'a ControlId, &'a [Place])>, Vec<&'a User>) {
     let control = |grant: &'a ControlGrant| (&grant.control, &*grant.places);
 
     match object {
-        Some(Stored::User(user)) => {
+        Some(Object::User(user)) => {
             let groups = user.more().groups.iter().filter_map(|it| org.user_groups.get(&it.group));
             let controls = groups.flat_map(|group| group.controls.iter().map(control));
             (controls.collect(), vec![user])
         }
-        Some(Stored::UserGroup(group)) => {
+        Some(Object::UserGroup(group)) => {
             let ids = org.group_users.get(&group.id).into_iter().flatten();
             let members = ids.filter_map(|id| org.users.get(id)).map(|user| &**user);
             (group.controls.iter().map(control).collect(), members.take(EXAMPLES_MAX).collect())

@@ -9,10 +9,9 @@ use std::collections::BTreeSet;
 use bailiwick_model::admin_module::AdminModule;
 use bailiwick_model::ids::{ObjectId, Tick};
 use bailiwick_model::memberships::{PlacedMembership, PlacedMemberships};
-use bailiwick_model::object::User;
+use bailiwick_model::object::{AttachmentKind, Delta, User};
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::state::OrgState;
-use bailiwick_model::stored::{AttachmentKind, Delta};
 use bailiwick_model::temporary_places::lasts_for;
 
 use super::group_sets::manager_required;

@@ -13,13 +13,15 @@ use bailiwick_model::credential::Principal;
 use bailiwick_model::ids::*;
 use bailiwick_model::memberships::Placement;
 use bailiwick_model::mutation::Mutation;
-use bailiwick_model::object::{ControlGrant, CredentialKind, Meta, Store, User, UserGroup};
+use bailiwick_model::object::{
+    Attachment, AttachmentKind, ControlGrant, CredentialKind, Delta, Meta, Object, Store, User,
+    UserGroup,
+};
 use bailiwick_model::permission::Action;
 use bailiwick_model::place::{Place, cover};
 use bailiwick_model::reassignment::{Reassignment, Transferable};
 use bailiwick_model::scopes::{self, tighter};
 use bailiwick_model::state::{OrgState, State, USER_GROUP};
-use bailiwick_model::stored::{Attachment, AttachmentKind, Delta, Stored};
 use bailiwick_model::temporary_places::{self, Widening, without_temporary};
 
 /// What a command needs of its actor.
@@ -338,7 +340,7 @@ pub(crate) fn change_requirements(
         all.extend(placement_requirements(change));
 
         // A group's controls can be changed only where the actor may edit user groups (UM-4).
-        if let (Some(Stored::UserGroup(old)), Some(Stored::UserGroup(new))) =
+        if let (Some(Object::UserGroup(old)), Some(Object::UserGroup(new))) =
             (&change.before, &change.after)
         {
             let lost = places_granted_only_by(after, org, old, new);
@@ -379,16 +381,16 @@ fn placement_requirements(change: &Delta) -> Vec<Requirement> {
 
 /// Returns the sub-module that governs a store, a zone or a concept, and its parent in each tree. A
 /// store has two: its zone and its concept.
-fn parent_places(object: &Stored) -> Option<(AdminModule, Vec<Option<Place>>)> {
+fn parent_places(object: &Object) -> Option<(AdminModule, Vec<Option<Place>>)> {
     match object {
-        Stored::Store(store) => Some((
+        Object::Store(store) => Some((
             AdminModule::Stores,
             vec![store.zone.clone().map(Place::Zone), store.concept.clone().map(Place::Concept)],
         )),
-        Stored::Zone(zone) => {
+        Object::Zone(zone) => {
             Some((AdminModule::Places, vec![zone.parent.clone().map(Place::Zone)]))
         }
-        Stored::Concept(concept) => {
+        Object::Concept(concept) => {
             Some((AdminModule::Places, vec![concept.parent.clone().map(Place::Concept)]))
         }
         _elsewhere => None,
@@ -566,7 +568,7 @@ fn undo_requirements(changes: &[Delta]) -> Requirements<'_> {
 
     let mut all = Vec::new();
     for change in changes {
-        if let (Some(Stored::User(old)), Some(Stored::User(new))) = (&change.before, &change.after)
+        if let (Some(Object::User(old)), Some(Object::User(new))) = (&change.before, &change.after)
             && let Some(places) = temporary.get(&new.id)
             && differs_only_in_assignments(
                 &without_temporary(old, places.before.as_ref()),
@@ -599,46 +601,46 @@ fn undo_change_requirements(change: &Delta) -> Requirements<'_> {
     };
 
     match (&change.before, &change.after) {
-        (Some(Stored::Store(before)), Some(Stored::Store(after)))
+        (Some(Object::Store(before)), Some(Object::Store(after)))
             if (&before.group, before.observe) != (&after.group, after.observe) =>
         {
             allocation_requirements(before, after)
         }
         // Apart from its name and its suspension, an org has only its default access group.
-        (Some(Stored::Org(before)), Some(Stored::Org(after)))
+        (Some(Object::Org(before)), Some(Object::Org(after)))
             if (&before.name, before.active) == (&after.name, after.active) =>
         {
             org_wide(AdminModule::AccessGroups, Action::Edit)
         }
-        (Some(Stored::User(before)), Some(Stored::User(after)))
+        (Some(Object::User(before)), Some(Object::User(after)))
             if differs_only_in_assignments(before, after) =>
         {
             assignment_requirements(before, after)
         }
-        (Some(Stored::User(before)), Some(Stored::User(after))) if is_move(before, after) => {
+        (Some(Object::User(before)), Some(Object::User(after))) if is_move(before, after) => {
             move_requirements(before, after)
         }
         // `change_requirements` adds the places at which the controls change.
-        (Some(Stored::UserGroup(before)), Some(Stored::UserGroup(after)))
+        (Some(Object::UserGroup(before)), Some(Object::UserGroup(after)))
             if (&before.name, &before.description) == (&after.name, &after.description) =>
         {
             Requirements::Holds(vec![anywhere(AdminModule::UserGroups, Action::Edit)])
         }
-        (Some(Stored::Override(break_glass)), None) => {
+        (Some(Object::Override(break_glass)), None) => {
             at_stores(AdminModule::AccessGroups, Action::Edit, std::iter::once(&break_glass.store))
         }
-        (Some(Stored::User(user)), None) => Requirements::Manages(vec![&user.id], None),
-        (_, Some(Stored::User(_) | Stored::Set(_)))
-        | (Some(Stored::User(_) | Stored::Set(_)), _) => Requirements::Owner,
+        (Some(Object::User(user)), None) => Requirements::Manages(vec![&user.id], None),
+        (_, Some(Object::User(_) | Object::Set(_)))
+        | (Some(Object::User(_) | Object::Set(_)), _) => Requirements::Owner,
         // The record of a retired id is created and removed together with its object.
-        (_, Some(Stored::Tombstone(_))) | (Some(Stored::Tombstone(_)), _) => {
+        (_, Some(Object::Tombstone(_))) | (Some(Object::Tombstone(_)), _) => {
             Requirements::Holds(Vec::new())
         }
-        (_, Some(Stored::Attachment(it))) | (Some(Stored::Attachment(it)), None) => {
+        (_, Some(Object::Attachment(it))) | (Some(Object::Attachment(it)), None) => {
             undo_attachment_requirements(it)
         }
         // Planning refuses to undo these.
-        _ if matches!(change.object(), Some(Stored::Record(_) | Stored::Erasure(_))) => {
+        _ if matches!(change.object(), Some(Object::Record(_) | Object::Erasure(_))) => {
             Requirements::Holds(Vec::new())
         }
         (_, Some(_)) | (Some(_), None) => undo_object_requirements(&id, action),

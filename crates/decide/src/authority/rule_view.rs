@@ -8,11 +8,10 @@ use std::sync::Arc;
 use bailiwick_model::access_rule::{AccessRule, RuleTerms};
 use bailiwick_model::ids::OrgCode;
 use bailiwick_model::local_limits::LocalLimits;
-use bailiwick_model::object::Meta;
+use bailiwick_model::object::{Meta, Object};
 use bailiwick_model::place::Place;
 use bailiwick_model::reach::Reach;
 use bailiwick_model::state::{OrgState, Rules, State};
-use bailiwick_model::stored::Stored;
 use bailiwick_model::temporary_places::has_time_left;
 
 use super::visibility::Viewer;
@@ -82,7 +81,7 @@ impl RuleView {
             let Some(at) = narrow(org, &rule.terms) else { continue };
             let except = self.visible_places(org, &rule.terms.except);
             let terms = RuleTerms { at, except, ..rule.terms.clone() };
-            seen.put(&Stored::Rule(Arc::new(AccessRule { terms, ..AccessRule::clone(rule) })));
+            seen.put(&Object::Rule(Arc::new(AccessRule { terms, ..AccessRule::clone(rule) })));
         }
 
         for (rule, all) in org.all_local_limits() {

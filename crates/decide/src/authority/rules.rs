@@ -9,11 +9,11 @@ use std::collections::BTreeSet;
 use bailiwick_model::access_rule::RuleTerms;
 use bailiwick_model::hours::opens_beyond;
 use bailiwick_model::ids::Tick;
+use bailiwick_model::object::{Delta, Object};
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::Place;
 use bailiwick_model::place_set::PlaceSet;
 use bailiwick_model::state::OrgState;
-use bailiwick_model::stored::{Delta, Stored};
 use bailiwick_model::temporary_places::has_time_left;
 
 use super::action_tables::{may_change_time_zone, recycles_store_code};
@@ -66,7 +66,7 @@ fn check_follows_removal(
     change: &Delta,
 ) -> Result<(), Rejection> {
     let follows_removal = match (&change.before, &change.after) {
-        (Some(Stored::Rule(before)), Some(Stored::Rule(after))) => {
+        (Some(Object::Rule(before)), Some(Object::Rule(after))) => {
             let removed = before.terms.except.iter().filter(|place| !place.is_known(new));
             let message = "removing a place that a rule excepts can grant access: ask an owner to \
                            make the change";
@@ -74,9 +74,9 @@ fn check_follows_removal(
 
             remainder(new, &before.terms).as_ref() == Some(&after.terms)
         }
-        (Some(Stored::Rule(rule)), None) => remainder(new, &rule.terms).is_none(),
-        (Some(Stored::Hours(hours)), None) => !hours.place.is_known(new),
-        (_, after) => !matches!(after, Some(Stored::Rule(_) | Stored::Hours(_))),
+        (Some(Object::Rule(rule)), None) => remainder(new, &rule.terms).is_none(),
+        (Some(Object::Hours(hours)), None) => !hours.place.is_known(new),
+        (_, after) => !matches!(after, Some(Object::Rule(_) | Object::Hours(_))),
     };
     if follows_removal { Ok(()) } else { Err(rights.owner_required("changing rules or hours")) }
 }
@@ -91,14 +91,14 @@ fn remainder(org: &OrgState, terms: &RuleTerms) -> Option<RuleTerms> {
 
 fn moved_place(change: &Delta) -> Option<Place> {
     match (change.before.as_ref()?, change.after.as_ref()?) {
-        (Stored::Store(old), Stored::Store(new)) => {
+        (Object::Store(old), Object::Store(new)) => {
             let has_moved = old.zone != new.zone || old.concept != new.concept;
             has_moved.then(|| Place::Store(new.code.clone()))
         }
-        (Stored::Zone(old), Stored::Zone(new)) => {
+        (Object::Zone(old), Object::Zone(new)) => {
             (old.parent != new.parent).then(|| Place::Zone(new.code.clone()))
         }
-        (Stored::Concept(old), Stored::Concept(new)) => {
+        (Object::Concept(old), Object::Concept(new)) => {
             (old.parent != new.parent).then(|| Place::Concept(new.code.clone()))
         }
         _other => None,

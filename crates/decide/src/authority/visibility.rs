@@ -12,14 +12,16 @@ use bailiwick_model::command::Actor;
 use bailiwick_model::credential::Principal;
 use bailiwick_model::ids::{CredentialId, ObjectId, OrgCode, RuleId, StoreCode, UserId};
 use bailiwick_model::mutation::Mutation;
-use bailiwick_model::object::{CredentialKind, Platform, Secret, Store, User, UserType};
+use bailiwick_model::object::{
+    AttachmentKind, CredentialKind, Delta, Object, Platform, RecordId, RecordValue, Secret, Store,
+    User, UserType,
+};
 use bailiwick_model::outcome::AuditRow;
 use bailiwick_model::permission::Action;
 use bailiwick_model::place::Place;
 use bailiwick_model::reach::{Reach, stores_in};
 use bailiwick_model::request::Subject;
 use bailiwick_model::state::{OrgState, Rules, State};
-use bailiwick_model::stored::{AttachmentKind, Delta, RecordId, RecordValue, Stored};
 use imbl::{OrdMap, OrdSet};
 
 use crate::authority::authorize::{may_schedule, may_submit};
@@ -475,11 +477,11 @@ pub fn reduced(state: &State, viewer: &Viewer) -> Option<State> {
     let Some(rights) = &visibility.rights else { return Some(seen) };
     seen.platform = shown.platform.clone();
 
-    let is_visible = |object: &Stored| match object {
-        Stored::Org(_) => true,
-        Stored::Store(store) => visibility.sees_store(&store.code),
-        Stored::Till(till) => visibility.sees_store(&till.store),
-        Stored::Platform(_) | Stored::Cluster(_) | Stored::Clock(_) => false,
+    let is_visible = |object: &Object| match object {
+        Object::Org(_) => true,
+        Object::Store(store) => visibility.sees_store(&store.code),
+        Object::Till(till) => visibility.sees_store(&till.store),
+        Object::Platform(_) | Object::Cluster(_) | Object::Clock(_) => false,
         other => sees(rights, &other.id()),
     };
     shown.objects().filter(is_visible).for_each(|object| seen.put(&object));
@@ -773,14 +775,14 @@ fn store_of(change: &Delta) -> Option<StoreCode> {
 /// are left out, since they reveal which issuers other orgs trust. `None` if nothing else changed.
 pub fn without_issuer_hosts(mut change: Delta) -> Option<Delta> {
     for side in [&mut change.before, &mut change.after] {
-        if let Some(Stored::Platform(platform)) = side {
+        if let Some(Object::Platform(platform)) = side {
             Arc::make_mut(platform).issuer_hosts.clear();
         }
     }
 
     let has_other_changes = match (&change.before, &change.after) {
         // Every change raises the version and updates the metadata, so those don't count.
-        (Some(Stored::Platform(old)), Some(Stored::Platform(new))) => {
+        (Some(Object::Platform(old)), Some(Object::Platform(new))) => {
             Platform { version: new.version, meta: new.meta.clone(), ..(**old).clone() } != **new
         }
         _other => true,
@@ -801,7 +803,7 @@ fn may_audit(rights: &AdminRights<'_>, change: &Delta) -> bool {
         return may_audit_user(rights, &user);
     }
 
-    match change.object().and_then(Stored::record).map(|record| &record.value) {
+    match change.object().and_then(Object::record).map(|record| &record.value) {
         Some(RecordValue::Review(review)) => holds(&review.place),
         Some(RecordValue::ReviewedUser(reviewed)) => may_audit_user(rights, &reviewed.user),
         _other => change.before.iter().chain(&change.after).all(|it| may_audit_object(rights, it)),
@@ -819,48 +821,48 @@ fn may_audit_user(rights: &AdminRights<'_>, id: &UserId) -> bool {
 
 /// Whether the viewer holds Audit View where one version of an object lies. The parents that this
 /// version names count too, since the object may have been moved or removed since.
-fn may_audit_object(rights: &AdminRights<'_>, object: &Stored) -> bool {
+fn may_audit_object(rights: &AdminRights<'_>, object: &Object) -> bool {
     let holds = |place: &Place| rights.holds(AdminModule::Audit, Action::View, place);
 
     match object {
-        Stored::Zone(zone) => {
+        Object::Zone(zone) => {
             holds(&Place::Zone(zone.code.clone()))
                 || zone.parent.clone().is_some_and(|parent| holds(&Place::Zone(parent)))
         }
-        Stored::Concept(concept) => {
+        Object::Concept(concept) => {
             holds(&Place::Concept(concept.code.clone()))
                 || concept.parent.clone().is_some_and(|parent| holds(&Place::Concept(parent)))
         }
-        Stored::Store(store) => {
+        Object::Store(store) => {
             store.zone.clone().is_some_and(|zone| holds(&Place::Zone(zone)))
                 || store.concept.clone().is_some_and(|concept| holds(&Place::Concept(concept)))
                 || holds(&Place::Org)
                 || holds(&Place::Store(store.code.clone()))
         }
-        Stored::Till(till) => holds(&Place::Store(till.store.clone())),
-        Stored::Override(break_glass) => holds(&Place::Store(break_glass.store.clone())),
-        Stored::Hours(hours) => holds(&hours.place),
-        Stored::User(user) => views_at_all_places(rights, AdminModule::Audit, user),
-        Stored::Org(_)
-        | Stored::Resource(_)
-        | Stored::Endpoint(_)
-        | Stored::Group(_)
-        | Stored::Credential(_)
-        | Stored::Tombstone(_)
-        | Stored::Attachment(_)
-        | Stored::Record(_)
-        | Stored::Erasure(_)
-        | Stored::AuditRetention(_)
-        | Stored::Scope(_)
-        | Stored::Entity(_)
-        | Stored::Control(_)
-        | Stored::UserGroup(_)
-        | Stored::Set(_)
-        | Stored::Role(_)
-        | Stored::Application(_)
-        | Stored::Rule(_)
-        | Stored::Proposal(_)
-        | Stored::Settings(_) => holds(&Place::Org),
-        Stored::Cluster(_) | Stored::Platform(_) | Stored::Clock(_) => false,
+        Object::Till(till) => holds(&Place::Store(till.store.clone())),
+        Object::Override(break_glass) => holds(&Place::Store(break_glass.store.clone())),
+        Object::Hours(hours) => holds(&hours.place),
+        Object::User(user) => views_at_all_places(rights, AdminModule::Audit, user),
+        Object::Org(_)
+        | Object::Resource(_)
+        | Object::Endpoint(_)
+        | Object::Group(_)
+        | Object::Credential(_)
+        | Object::Tombstone(_)
+        | Object::Attachment(_)
+        | Object::Record(_)
+        | Object::Erasure(_)
+        | Object::AuditRetention(_)
+        | Object::Scope(_)
+        | Object::Entity(_)
+        | Object::Control(_)
+        | Object::UserGroup(_)
+        | Object::Set(_)
+        | Object::Role(_)
+        | Object::Application(_)
+        | Object::Rule(_)
+        | Object::Proposal(_)
+        | Object::Settings(_) => holds(&Place::Org),
+        Object::Cluster(_) | Object::Platform(_) | Object::Clock(_) => false,
     }
 }

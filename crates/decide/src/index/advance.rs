@@ -3,10 +3,9 @@
 use std::sync::Arc;
 
 use bailiwick_model::ids::{GroupId, ObjectId, OrgCode, StoreCode};
-use bailiwick_model::object::Store;
+use bailiwick_model::object::{Delta, Object, Store};
 use bailiwick_model::place::Place;
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::stored::{Delta, Stored};
 
 use super::bucket::{Record, Site};
 use super::build::put_org;
@@ -55,9 +54,9 @@ impl Index {
         self.refresh(state_after, stale);
     }
 
-    fn put(&mut self, state: &State, object: &Stored, stale: &mut Vec<(OrgCode, Stale)>) {
+    fn put(&mut self, state: &State, object: &Object, stale: &mut Vec<(OrgCode, Stale)>) {
         match object {
-            Stored::Org(org) => {
+            Object::Org(org) => {
                 if self.orgs.get(org.org.as_str()).is_none() {
                     self.orgs.add(
                         &org.org,
@@ -71,8 +70,8 @@ impl Index {
                     put_org(record, org);
                 }
             }
-            Stored::Store(store) => self.put_store(state, store),
-            Stored::Till(till) => {
+            Object::Store(store) => self.put_store(state, store),
+            Object::Till(till) => {
                 if let Some(number) = self.number(&till.org) {
                     self.subjects.put_till(key(number, &till.store), &till.code, Some(till.active));
                 }
@@ -103,8 +102,8 @@ impl Index {
     /// matters only if a place is suspended now, or was before these changes (`any_suspended`).
     fn put_stores_below(&mut self, state: &State, change: &Delta, any_suspended: bool) {
         let place = match change.after.as_ref().or(change.before.as_ref()) {
-            Some(Stored::Zone(zone)) => Place::Zone(zone.code.clone()),
-            Some(Stored::Concept(concept)) => Place::Concept(concept.code.clone()),
+            Some(Object::Zone(zone)) => Place::Zone(zone.code.clone()),
+            Some(Object::Concept(concept)) => Place::Concept(concept.code.clone()),
             _no_gate => return,
         };
 
@@ -261,10 +260,10 @@ fn refresh_parts(
 
 /// Returns what decides whether a zone or a concept closes its stores: its own flag, and the place
 /// above it (AG-37).
-pub fn gate(object: &Option<Stored>) -> (bool, Option<Place>) {
+pub fn gate(object: &Option<Object>) -> (bool, Option<Place>) {
     match object {
-        Some(Stored::Zone(zone)) => (zone.suspended, zone.parent.clone().map(Place::Zone)),
-        Some(Stored::Concept(concept)) => {
+        Some(Object::Zone(zone)) => (zone.suspended, zone.parent.clone().map(Place::Zone)),
+        Some(Object::Concept(concept)) => {
             (concept.suspended, concept.parent.clone().map(Place::Concept))
         }
         _no_gate => (false, None),
@@ -272,7 +271,7 @@ pub fn gate(object: &Option<Stored>) -> (bool, Option<Place>) {
 }
 
 fn is_of_platform(change: &Delta) -> bool {
-    let is = |side: &Option<Stored>| matches!(side, Some(Stored::Platform(_)));
+    let is = |side: &Option<Object>| matches!(side, Some(Object::Platform(_)));
     is(&change.before) || is(&change.after)
 }
 

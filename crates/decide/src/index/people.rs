@@ -6,11 +6,10 @@ use std::sync::Arc;
 
 use bailiwick_model::condition::Date;
 use bailiwick_model::ids::*;
-use bailiwick_model::object::{Audience, CredentialKind, Store};
+use bailiwick_model::object::{Audience, CredentialKind, Delta, Grants, Object, Store};
 use bailiwick_model::place::Place;
 use bailiwick_model::scopes;
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::stored::{Delta, Grants, Stored};
 use foldhash::quality::FixedState;
 use imbl::GenericHashMap;
 use imbl::shared_ptr::DefaultSharedPtr;
@@ -213,14 +212,14 @@ impl Touched {
         sides.filter(move |_| affects_holders).filter_map(Self::by_object)
     }
 
-    fn by_object(object: &Stored) -> Option<(OrgCode, Self)> {
+    fn by_object(object: &Object) -> Option<(OrgCode, Self)> {
         let what = match object {
-            Stored::Zone(_) | Stored::Concept(_) => Self::Trees,
-            Stored::User(o) => Self::User(o.id.clone()),
-            Stored::Scope(_) | Stored::Entity(_) => Self::Names,
-            Stored::Control(o) => Self::Control(o.id.clone()),
-            Stored::UserGroup(o) => Self::Group(o.id.clone()),
-            Stored::Attachment(o) => match o.grants() {
+            Object::Zone(_) | Object::Concept(_) => Self::Trees,
+            Object::User(o) => Self::User(o.id.clone()),
+            Object::Scope(_) | Object::Entity(_) => Self::Names,
+            Object::Control(o) => Self::Control(o.id.clone()),
+            Object::UserGroup(o) => Self::Group(o.id.clone()),
+            Object::Attachment(o) => match o.grants() {
                 Grants::GroupSets(group, _) => Self::Group(group.clone()),
                 Grants::PlacedMemberships(user, _) => Self::User(user.clone()),
                 Grants::Modules(_) => Self::Names,
@@ -234,12 +233,12 @@ impl Touched {
                 Grants::Actions(_) | Grants::Tokens(_) => return None,
                 Grants::Nothing => return None,
             },
-            Stored::Rule(o) => Self::Rule(o.id.clone()),
-            Stored::Hours(o) => Self::Hours(o.place.clone(), o.opening.date()),
-            Stored::Set(o) => Self::Set(o.id.clone()),
-            Stored::Role(o) => Self::Role(o.id.clone()),
-            Stored::Application(o) => Self::Application(o.id.clone()),
-            Stored::Credential(o) => match &o.kind {
+            Object::Rule(o) => Self::Rule(o.id.clone()),
+            Object::Hours(o) => Self::Hours(o.place.clone(), o.opening.date()),
+            Object::Set(o) => Self::Set(o.id.clone()),
+            Object::Role(o) => Self::Role(o.id.clone()),
+            Object::Application(o) => Self::Application(o.id.clone()),
+            Object::Credential(o) => match &o.kind {
                 CredentialKind::Application { application, .. } => {
                     Self::Application(application.clone())
                 }
@@ -249,22 +248,22 @@ impl Touched {
                 | CredentialKind::Invitation { .. } => return None,
             },
             // The platform and the clock affect orgs that these objects don't name.
-            Stored::Platform(_)
-            | Stored::Clock(_)
-            | Stored::Cluster(_)
-            | Stored::Org(_)
-            | Stored::Store(_)
-            | Stored::Till(_)
-            | Stored::Resource(_)
-            | Stored::Endpoint(_)
-            | Stored::Group(_)
-            | Stored::Override(_)
-            | Stored::Proposal(_)
-            | Stored::Settings(_)
-            | Stored::Tombstone(_)
-            | Stored::Record(_)
-            | Stored::Erasure(_)
-            | Stored::AuditRetention(_) => return None,
+            Object::Platform(_)
+            | Object::Clock(_)
+            | Object::Cluster(_)
+            | Object::Org(_)
+            | Object::Store(_)
+            | Object::Till(_)
+            | Object::Resource(_)
+            | Object::Endpoint(_)
+            | Object::Group(_)
+            | Object::Override(_)
+            | Object::Proposal(_)
+            | Object::Settings(_)
+            | Object::Tombstone(_)
+            | Object::Record(_)
+            | Object::Erasure(_)
+            | Object::AuditRetention(_) => return None,
         };
         Some((object.org()?.clone(), what))
     }

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use bailiwick_decide::index::Index;
 use bailiwick_decide::{decide, decide_batch, evaluate};
 use bailiwick_fixtures::scenes::*;
+use bailiwick_model::object::Object;
 use bailiwick_model::state::State;
-use bailiwick_model::stored::Stored;
 use proptest::collection::vec;
 use proptest::prelude::*;
 
@@ -48,15 +48,15 @@ fn same_answers(
 }
 
 /// The object with another description or name, if it is of a kind that users can hold.
-fn relabelled(mut object: Stored) -> Option<Stored> {
+fn relabelled(mut object: Object) -> Option<Object> {
     let text = Arc::<str>::from("edited");
     match &mut object {
-        Stored::Scope(scope) => Arc::make_mut(scope).description = text,
-        Stored::Entity(entity) => Arc::make_mut(entity).name = text.parse().unwrap(),
-        Stored::Control(control) => Arc::make_mut(control).description = text,
-        Stored::UserGroup(group) => Arc::make_mut(group).description = text,
-        Stored::Set(set) => Arc::make_mut(set).description = text,
-        Stored::Role(role) => Arc::make_mut(role).description = text,
+        Object::Scope(scope) => Arc::make_mut(scope).description = text,
+        Object::Entity(entity) => Arc::make_mut(entity).name = text.parse().unwrap(),
+        Object::Control(control) => Arc::make_mut(control).description = text,
+        Object::UserGroup(group) => Arc::make_mut(group).description = text,
+        Object::Set(set) => Arc::make_mut(set).description = text,
+        Object::Role(role) => Arc::make_mut(role).description = text,
         _other => return None,
     }
     Some(object)

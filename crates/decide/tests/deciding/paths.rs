@@ -9,9 +9,9 @@ use bailiwick_decide::index::Index;
 use bailiwick_fixtures::scenes::*;
 use bailiwick_fixtures::world::empty_state;
 use bailiwick_model::access::{Class, Level, Levels};
+use bailiwick_model::object::Object;
 use bailiwick_model::request::{Reason, Request, Subject};
 use bailiwick_model::state::State;
-use bailiwick_model::stored::Stored;
 use proptest::prelude::*;
 
 /// A state with these endpoints, each with its resource, and a till whose group has Customer and
@@ -304,9 +304,9 @@ fn endpoints_of_older_versions_go_on() {
     let mut state = scene(&[]);
     let old =
         endpoint("acme", "POST", "/v2/returns/{id}", Some("Customer"), Class::Data, Level::Write);
-    let Stored::Endpoint(mut old) = old else { unreachable!("an endpoint") };
+    let Object::Endpoint(mut old) = old else { unreachable!("an endpoint") };
     Arc::make_mut(&mut old).template = "/v2/returns/{id}:cancel".into();
-    state.put(&Stored::Endpoint(old));
+    state.put(&Object::Endpoint(old));
     answers(&state, "POST", &[("/v2/returns/7:cancel", PERMIT), ("/v2/returns/7", PERMIT)]);
 }
 

@@ -22,10 +22,9 @@ use crate::ceiling::Ceiling;
 use crate::condition::Decimal;
 use crate::ids::{ObjectId, OrgCode, RuleId, Tick};
 use crate::moment::moment;
-use crate::object::Meta;
+use crate::object::{Attachment, AttachmentKind, AttachmentValue, Meta, Object};
 use crate::place::{Bounds, Place, cover};
 use crate::state::OrgState;
-use crate::stored::{Attachment, AttachmentKind, AttachmentValue, Stored};
 
 /// The attachment of a rule that has local limits. The JSON form is stored.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
@@ -71,7 +70,7 @@ impl LocalLimits {
         AttachmentKind::Limits.id(org, &AccessRule::object_id(org, rule))
     }
 
-    pub fn into_stored(self, org: &OrgCode, rule: &RuleId, meta: Meta) -> Stored {
+    pub fn into_stored(self, org: &OrgCode, rule: &RuleId, meta: Meta) -> Object {
         let target = AccessRule::object_id(org, rule);
         Attachment { org: org.clone(), target, value: AttachmentValue::Limits(self), meta }.into()
     }

@@ -16,12 +16,12 @@ use crate::condition::{Clause, Property, RuleTest, Source, Test};
 use crate::ids::{ObjectId, OrgCode, RuleId, Tick, UserGroupId};
 use crate::local_limits::{Derivation, LocalLimit, copies};
 use crate::moment::moment;
+use crate::object::{Delta, Object};
 use crate::place::{Bounds, Place};
 use crate::place_set::PlaceSet;
 use crate::right::scopes_for_all_instances;
 use crate::scopes;
 use crate::state::{OrgState, State};
-use crate::stored::{Delta, Stored};
 use crate::temporary_places::{has_time_left, lasts_for};
 
 /// A valid rule that is probably a mistake.
@@ -125,8 +125,8 @@ fn groups_with_changed_controls(org: &OrgState, changes: &[Delta]) -> BTreeSet<U
     let mut groups = BTreeSet::new();
     for change in changes {
         match &change.after {
-            Some(Stored::UserGroup(group)) => _ = groups.insert(group.id.clone()),
-            Some(Stored::Control(control)) => {
+            Some(Object::UserGroup(group)) => _ = groups.insert(group.id.clone()),
+            Some(Object::Control(control)) => {
                 groups.extend(org.control_groups.get(&control.id).into_iter().flatten().cloned());
             }
             _other => {}
@@ -154,7 +154,7 @@ fn changed_actions<'a>(
 ) -> BTreeMap<(&'a OrgCode, RuleAction), Changed<'a>> {
     let mut actions: BTreeMap<_, Changed<'a>> = BTreeMap::new();
     for change in changes {
-        if let Some(Stored::Rule(rule)) = &change.after {
+        if let Some(Object::Rule(rule)) = &change.after {
             actions
                 .entry((&rule.org, rule.terms.allow.clone()))
                 .or_default()

@@ -22,7 +22,7 @@ use crate::ids::{OrgCode, ReviewId, RuleId, Tick, UserId};
 use crate::memberships::{EditMayAssign, PlaceMembers};
 use crate::mutation::{Deferred, Mutation};
 use crate::name::abbreviate;
-use crate::object::Meta;
+use crate::object::{AttachmentEdit, Delta, Meta, Object};
 use crate::outcome::{Rejection, RejectionCode};
 use crate::place::Place;
 use crate::provider_session::ProviderSession;
@@ -30,7 +30,6 @@ use crate::reassignment::Reassignment;
 use crate::review::ReviewCommand;
 use crate::schedule::{NewSchedule, ScheduleCommand};
 use crate::sign_in::SignInCommand;
-use crate::stored::{AttachmentEdit, Delta, Stored};
 use crate::temporary_places::Widening;
 use crate::version::ClusterVersion;
 
@@ -359,7 +358,7 @@ fn invalid(cause: String) -> Rejection {
 
 pub(super) fn wrap(org: &OrgCode, tag: &str, request: &impl Serialize) -> Command {
     let wrapper = tombstone(org, with_value(tag.to_owned(), request), &Meta::default());
-    let after = Some(Stored::Tombstone(wrapper));
+    let after = Some(Object::Tombstone(wrapper));
     Command::Apply { org: org.clone(), changes: vec![Delta { before: None, after }] }
 }
 
@@ -379,7 +378,7 @@ fn split_key(command: &Command) -> Option<(Idempotency, Command)> {
 
 fn payload<'a>(command: &'a Command, tag: &str) -> Option<&'a str> {
     let Command::Apply { changes, .. } = command else { return None };
-    let [Delta { before: None, after: Some(Stored::Tombstone(record)) }] = &changes[..] else {
+    let [Delta { before: None, after: Some(Object::Tombstone(record)) }] = &changes[..] else {
         return None;
     };
     record.what.strip_prefix(tag)?.strip_prefix('\n')

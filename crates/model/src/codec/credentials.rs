@@ -8,10 +8,9 @@ use std::sync::{Arc, LazyLock};
 use crate::command::Command;
 use crate::credential::{PlatformRole, Principal};
 use crate::ids::{OrgCode, Tick};
-use crate::object::{Credential, CredentialKind, Meta};
+use crate::object::{Credential, CredentialKind, Delta, Meta, Object};
 use crate::place::Bounds;
 use crate::state::State;
-use crate::stored::{Delta, Stored};
 
 /// The reserved organisation code under which platform roles are stored.
 pub const PLATFORM_ORG: &str = "bailiwick.platform";
@@ -107,7 +106,7 @@ impl Command {
         let bounds = Bounds { not_before: None, not_after: Some(until) };
         let credential =
             Credential { id, label, kind, secret, revoked: false, meta: Meta::default(), bounds };
-        let after = Some(Stored::Credential(Arc::new(credential)));
+        let after = Some(Object::Credential(Arc::new(credential)));
         Self::Apply { org, changes: vec![Delta { before: None, after }] }
     }
 }
@@ -115,7 +114,7 @@ impl Command {
 /// Reverses [`Command::with_expiry`]. Returns `None` for any other command.
 pub(super) fn unwrap_expiry(wrapped: &Command) -> Option<(Command, Tick)> {
     let Command::Apply { changes, .. } = wrapped else { return None };
-    let [Delta { before: None, after: Some(Stored::Credential(credential)) }] = &changes[..] else {
+    let [Delta { before: None, after: Some(Object::Credential(credential)) }] = &changes[..] else {
         return None;
     };
     let Credential { id, label, kind, secret, bounds, .. } = Credential::clone(credential);

@@ -14,9 +14,8 @@ use crate::audit_retention::AuditRetention;
 use crate::condition::Date;
 use crate::hours::Hours;
 use crate::ids::{ObjectId, OrgCode, RuleId, UserId};
-use crate::object::Tombstone;
+use crate::object::{AttachmentKind, ErasureMarker, RecordId, Tombstone};
 use crate::place::Place;
-use crate::stored::{AttachmentKind, ErasureMarker, RecordId};
 
 pub(super) const ATTACHMENT: &str = "attachment:";
 pub(super) const RECORD: &str = "record:";

@@ -1,4 +1,4 @@
-//! The encoding of a [`Stored`] object.
+//! The encoding of an [`Object`] object.
 //!
 //! An object of a kind that [`Encoded`] lacks has the form of a [`Tombstone`]. Its `what` is the
 //! text of its ID and, if it has a value, a line break and that as JSON.
@@ -14,43 +14,42 @@ use crate::audit_retention::AuditRetention;
 use crate::hours::Hours;
 use crate::ids::OrgCode;
 use crate::object::*;
-use crate::stored::{Attachment, ErasureMarker, Record, Stored};
 
 /// Serialises an object without its kind.
-pub struct Fields<'a>(pub &'a Stored);
+pub struct Fields<'a>(pub &'a Object);
 
 /// Declares the kinds that are encoded as themselves.
 macro_rules! plain_kinds {
     ($($kind:ident($type:ty))*) => {
         /// An object as it is stored and sent.
         #[derive(Serialize, Deserialize)]
-        #[serde(rename = "Object", rename_all = "snake_case")]
+        #[serde(rename_all = "snake_case")]
         enum Encoded {
             $($kind(Arc<$type>),)*
             Retired(Arc<Tombstone>),
         }
 
-        impl From<&Stored> for Encoded {
-            fn from(object: &Stored) -> Self {
+        impl From<&Object> for Encoded {
+            fn from(object: &Object) -> Self {
                 Self::Retired(match object {
-                    $(Stored::$kind(object) => return Self::$kind(object.clone()),)*
-                    Stored::Tombstone(tombstone) => tombstone.clone(),
-                    Stored::Attachment(it) => {
+                    $(Object::$kind(object) => return Self::$kind(object.clone()),)*
+                    Object::Tombstone(tombstone) => tombstone.clone(),
+                    Object::Attachment(it) => {
                         let what = with_value(it.value.kind().key(&it.target), &it.value);
                         tombstone(&it.org, what, &it.meta)
                     }
-                    Stored::Record(it) => {
+                    Object::Record(it) => {
                         tombstone(&it.org, with_value(it.value.id().key(), &it.value), &it.meta)
                     }
-                    Stored::Erasure(it) => tombstone(&it.org, it.key(), &it.meta),
-                    Stored::AuditRetention(it) => {
+                    Object::Erasure(it) => tombstone(&it.org, it.key(), &it.meta),
+                    Object::AuditRetention(it) => {
                         let what = with_value(AUDIT_RETENTION.to_owned(), &it.value);
                         tombstone(reserved_org(), what, &it.meta)
                     }
-                    Stored::Rule(it) => {
+                    Object::Rule(it) => {
                         tombstone(&it.org, with_value(AccessRule::key(&it.id), &it.terms), &it.meta)
                     }
-                    Stored::Hours(it) => {
+                    Object::Hours(it) => {
                         let key = Hours::key(&it.place, it.opening.date());
                         tombstone(&it.org, with_value(key, &it.opening), &it.meta)
                     }
@@ -58,7 +57,7 @@ macro_rules! plain_kinds {
             }
         }
 
-        impl<'de> Deserialize<'de> for Stored {
+        impl<'de> Deserialize<'de> for Object {
             fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
                 Ok(match Encoded::deserialize(deserializer)? {
                     $(Encoded::$kind(object) => Self::$kind(object),)*
@@ -86,13 +85,13 @@ plain_kinds! {
     Clock(Clock) Proposal(Proposal)
 }
 
-impl Serialize for Stored {
+impl Serialize for Object {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         Encoded::from(self).serialize(serializer)
     }
 }
 
-impl Stored {
+impl Object {
     /// Whether this claims to be anything but a tombstone, and this build cannot
     /// decode it exactly. It is malformed, or a newer build wrote it.
     pub fn is_undecodable(&self) -> bool {
@@ -105,22 +104,22 @@ impl Stored {
 
 /// Decodes an object that is stored in the form of a tombstone. Nothing is lost, because what would
 /// not encode to the same bytes again remains a tombstone.
-pub fn decode_tombstone(tombstone: Arc<Tombstone>) -> Stored {
-    let is_exact = |decoded: &Stored| matches!(Encoded::from(decoded), Encoded::Retired(it) if it == tombstone);
-    decode_leniently(&tombstone).filter(is_exact).unwrap_or(Stored::Tombstone(tombstone))
+pub fn decode_tombstone(tombstone: Arc<Tombstone>) -> Object {
+    let is_exact = |decoded: &Object| matches!(Encoded::from(decoded), Encoded::Retired(it) if it == tombstone);
+    decode_leniently(&tombstone).filter(is_exact).unwrap_or(Object::Tombstone(tombstone))
 }
 
 /// Returns an object as cluster version 1 reads it, where whatever has the form of a tombstone is
 /// one.
-pub(super) fn without_decoding(object: &Stored) -> Stored {
+pub(super) fn without_decoding(object: &Object) -> Object {
     match Encoded::from(object) {
-        Encoded::Retired(tombstone) => Stored::Tombstone(tombstone),
+        Encoded::Retired(tombstone) => Object::Tombstone(tombstone),
         _plain => object.clone(),
     }
 }
 
 /// Returns `None` for a real tombstone.
-fn decode_leniently(encoded: &Tombstone) -> Option<Stored> {
+fn decode_leniently(encoded: &Tombstone) -> Option<Object> {
     let org = encoded.org.clone();
     let meta = encoded.meta.clone();
     let json = || encoded.what.split_once('\n').map(|(_, json)| json);
@@ -132,11 +131,11 @@ fn decode_leniently(encoded: &Tombstone) -> Option<Stored> {
             Record { org, value: serde_json::from_str(json()?).ok()?, meta }.into()
         }
         IdKind::Erasure(pseudonym) => {
-            Stored::Erasure(Arc::new(ErasureMarker { org, pseudonym, meta }))
+            Object::Erasure(Arc::new(ErasureMarker { org, pseudonym, meta }))
         }
         IdKind::AuditRetention => {
             let value = serde_json::from_str(json()?).ok()?;
-            Stored::AuditRetention(Arc::new(AuditRetention { value, meta }))
+            Object::AuditRetention(Arc::new(AuditRetention { value, meta }))
         }
         IdKind::Rule(id) => {
             AccessRule { org, id, terms: serde_json::from_str(json()?).ok()?, meta }.into()

@@ -7,8 +7,7 @@ use std::sync::Arc;
 use super::commands::unwrap_compound;
 use super::credentials::unwrap_expiry;
 use crate::command::Command;
-use crate::object::Proposal;
-use crate::stored::{Delta, Stored};
+use crate::object::{Delta, Object, Proposal};
 
 impl Proposal {
     /// Returns the proposal for clients: without its patch, and with the hashes of secrets blanked.
@@ -36,7 +35,7 @@ impl Proposal {
     /// Stores a patch with the command.
     #[doc(hidden)]
     pub fn with_patch(self, mut changes: Vec<Delta>) -> Self {
-        let plain = Stored::Proposal(Arc::new(self.clone()));
+        let plain = Object::Proposal(Arc::new(self.clone()));
         changes.insert(0, Delta { before: None, after: Some(plain) });
         Self { command: Arc::new(Command::Apply { org: self.org.clone(), changes }), ..self }
     }
@@ -44,7 +43,7 @@ impl Proposal {
     fn unwrapped(&self) -> Option<(&Self, &[Delta])> {
         let Command::Apply { changes, .. } = &*self.command else { return None };
         match changes.split_first()? {
-            (Delta { after: Some(Stored::Proposal(plain)), .. }, patch) => Some((plain, patch)),
+            (Delta { after: Some(Object::Proposal(plain)), .. }, patch) => Some((plain, patch)),
             _ => None,
         }
     }

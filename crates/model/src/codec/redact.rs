@@ -7,10 +7,10 @@ use super::commands::{Compound, EXTENDED, Wrapped, unwrap_compound, unwrap_lenie
 use crate::command::{Command, Field, UserRow};
 use crate::erasure::{Redactor, erased_name};
 use crate::memberships::PlaceMembers;
+use crate::object::AttachmentEdit;
 use crate::reassignment::Reassignment;
 use crate::review::ReviewCommand;
 use crate::schedule::ScheduleCommand;
-use crate::stored::AttachmentEdit;
 use crate::temporary_places::Widening;
 
 impl Redactor {

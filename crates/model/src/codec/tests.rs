@@ -11,10 +11,9 @@ use super::*;
 use crate::command::{Command, Idempotency};
 use crate::ids::{OrgCode, Tick};
 use crate::mutation::Mutation;
-use crate::object::Meta;
+use crate::object::{AttachmentKind, Delta, Meta, Object};
 use crate::outcome::RejectionCode;
 use crate::schedule::{NewSchedule, ScheduleCommand};
-use crate::stored::{AttachmentKind, Delta, Stored};
 use crate::version::ClusterVersion;
 
 /// The ID and the value of each kind of attachment and record.
@@ -258,20 +257,20 @@ fn acme() -> OrgCode {
 }
 
 /// An object in its stored form.
-fn encoded(what: String) -> Stored {
-    Stored::Tombstone(tombstone(&acme(), what, &Meta::default()))
+fn encoded(what: String) -> Object {
+    Object::Tombstone(tombstone(&acme(), what, &Meta::default()))
 }
 
-fn object(key: &str, json: &str) -> Stored {
+fn object(key: &str, json: &str) -> Object {
     encoded(format!("{key}\n{json}"))
 }
 
 /// The object as a node decodes it.
-fn received(object: Stored) -> Stored {
+fn received(object: Object) -> Object {
     rmp_serde::from_slice(&bytes(&object)).unwrap()
 }
 
-fn apply(object: Stored) -> Command {
+fn apply(object: Object) -> Command {
     Command::Apply {
         org: acme(),
         changes: vec![Delta { before: None, after: Some(received(object)) }],
@@ -287,14 +286,14 @@ fn the_stored_form_of_each_attachment_and_record_never_changes() {
     let mut kinds = BTreeSet::new();
     for (key, json) in OBJECTS {
         let stored = received(object(key, json));
-        assert!(!matches!(stored, Stored::Tombstone(_)), "{key}");
+        assert!(!matches!(stored, Object::Tombstone(_)), "{key}");
         assert_eq!(bytes(&stored), bytes(&object(key, json)));
         assert_eq!(stored.id(), object(key, json).id());
         kinds.extend(stored.attachment().map(|attachment| attachment.value.kind()));
     }
     assert_eq!(Vec::from_iter(kinds), AttachmentKind::ALL);
     let marker = encoded("erasure:erased-7".to_owned());
-    assert!(matches!(received(marker), Stored::Erasure(it) if it.pseudonym.as_str() == "erased-7"));
+    assert!(matches!(received(marker), Object::Erasure(it) if it.pseudonym.as_str() == "erased-7"));
 }
 
 #[test]
@@ -332,7 +331,7 @@ fn cluster_version_1_unwraps_nothing() {
     for (key, json) in COMMANDS.iter().chain(OBJECTS) {
         let mutation = decode(&apply(object(key, json)), ClusterVersion::V1).unwrap().mutation;
         let Mutation::Apply { changes, .. } = mutation else { panic!("{key} was unwrapped") };
-        assert!(matches!(changes[0].after, Some(Stored::Tombstone(_))), "{key}");
+        assert!(matches!(changes[0].after, Some(Object::Tombstone(_))), "{key}");
     }
 }
 
@@ -371,7 +370,7 @@ fn only_the_outermost_command_can_have_a_key() {
 }
 
 /// A golden text in which a few characters are replaced by JSON-like ones.
-fn damaged(golden: &'static [(&str, &str)]) -> impl Strategy<Value = Stored> {
+fn damaged(golden: &'static [(&str, &str)]) -> impl Strategy<Value = Object> {
     let edit = (any::<Index>(), 0..3usize, r#"[a-c0-9 ,:"{}\[\]\\\n.é-]{0,3}"#);
     (select(golden), prop::collection::vec(edit, 0..3)).prop_map(|((key, json), edits)| {
         let mut text: Vec<char> = format!("{key}\n{json}").chars().collect();
@@ -409,7 +408,7 @@ proptest! {
     #[test]
     fn decoding_and_encoding_an_object_changes_no_byte(object in damaged(OBJECTS)) {
         let sent = bytes(&object);
-        let stored: Stored = rmp_serde::from_slice(&sent).unwrap();
+        let stored: Object = rmp_serde::from_slice(&sent).unwrap();
         prop_assert_eq!(bytes(&stored), sent);
         prop_assert_eq!(stored.id(), object.id());
     }

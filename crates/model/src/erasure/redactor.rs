@@ -20,9 +20,6 @@ use crate::provider_session::ProviderSessions;
 use crate::review::ReviewedUser;
 use crate::sign_in::has_node_prefix;
 use crate::state::{OrgState, State};
-use crate::stored::{
-    Attachment, AttachmentKind, AttachmentValue, Delta, RecordId, RecordValue, Stored,
-};
 use crate::version::ClusterVersion;
 
 /// The name of an erased user, and the label of their credentials.
@@ -124,12 +121,12 @@ impl Redactor {
         &self,
         plain: &Self,
         org: &OrgState,
-    ) -> impl Iterator<Item = Stored> {
-        let has_text = |object: &Stored| match object {
-            Stored::Attachment(it) => {
+    ) -> impl Iterator<Item = Object> {
+        let has_text = |object: &Object| match object {
+            Object::Attachment(it) => {
                 matches!(it.value, AttachmentValue::Labels(_) | AttachmentValue::Intent(_))
             }
-            Stored::User(_) | Stored::Tombstone(_) | Stored::Erasure(_) => false,
+            Object::User(_) | Object::Tombstone(_) | Object::Erasure(_) => false,
             _other => true,
         };
         org.objects().filter(has_text).filter_map(|mut object| {
@@ -144,8 +141,8 @@ impl Redactor {
         Self { terms: Terms::default(), ..self.clone() }
     }
 
-    fn learn(&mut self, object: &Stored) {
-        if let Stored::User(user) = object
+    fn learn(&mut self, object: &Object) {
+        if let Object::User(user) = object
             && self.is_user(&user.org, &user.id)
         {
             let Profile { title: _, first, middle, last, mobile } = &user.more().profile;
@@ -236,73 +233,73 @@ impl Redactor {
         (new != *recorded).then_some(new)
     }
 
-    pub(super) fn object(&self, object: &mut Stored) {
+    pub(super) fn object(&self, object: &mut Object) {
         if object.org() != Some(&self.org) {
             return;
         }
         let is_own_credential = !self.shared_labels.is_empty()
             && matches!(object.id().subject(), ObjectId::Credential(id) if self.credentials.contains_key(&id));
         match object {
-            Stored::User(user) if user.id == self.user => {
+            Object::User(user) if user.id == self.user => {
                 let more =
                     UserMore { email: None, profile: Profile::default(), ..user.more().clone() };
                 let (id, name) = (self.pseudonym.clone(), erased_name());
                 *user = Arc::new(User { id, name, ..user.with_more(more) });
             }
-            Stored::Credential(credential) if self.is_user_id(&credential.kind.holder()) => {
+            Object::Credential(credential) if self.is_user_id(&credential.kind.holder()) => {
                 let Credential { id, label, kind, secret, .. } = Arc::make_mut(credential);
                 self.credential(id, label, kind, secret);
             }
-            Stored::Tombstone(it) if self.is_label(&it.what) => {
+            Object::Tombstone(it) if self.is_label(&it.what) => {
                 Arc::make_mut(it).what = self.pseudonym_label();
             }
-            Stored::Attachment(it) => {
+            Object::Attachment(it) => {
                 let Attachment { target, value, .. } = Arc::make_mut(it);
                 self.attachment(target, value);
                 self.id(target);
             }
-            Stored::Record(it) => self.record(&mut Arc::make_mut(it).value),
-            Stored::Proposal(proposal) => {
+            Object::Record(it) => self.record(&mut Arc::make_mut(it).value),
+            Object::Proposal(proposal) => {
                 let proposal = Arc::make_mut(proposal);
                 self.credential_id(&mut proposal.maker);
                 proposal.user.iter_mut().for_each(|user| self.user_id(user));
                 proposal.reason.iter_mut().for_each(|reason| self.text(reason));
                 self.command(Arc::make_mut(&mut proposal.command));
             }
-            Stored::Group(it) if it.kind == GroupKind::Custom => {
+            Object::Group(it) if it.kind == GroupKind::Custom => {
                 self.description(&mut Arc::make_mut(it).description);
             }
-            Stored::Resource(it) => self.description(&mut Arc::make_mut(it).description),
-            Stored::Scope(it) => self.description(&mut Arc::make_mut(it).description),
-            Stored::Control(it) => self.description(&mut Arc::make_mut(it).description),
-            Stored::UserGroup(it) => self.description(&mut Arc::make_mut(it).description),
-            Stored::Set(it) => self.description(&mut Arc::make_mut(it).description),
-            Stored::Role(it) => self.description(&mut Arc::make_mut(it).description),
-            Stored::Application(it) => {
+            Object::Resource(it) => self.description(&mut Arc::make_mut(it).description),
+            Object::Scope(it) => self.description(&mut Arc::make_mut(it).description),
+            Object::Control(it) => self.description(&mut Arc::make_mut(it).description),
+            Object::UserGroup(it) => self.description(&mut Arc::make_mut(it).description),
+            Object::Set(it) => self.description(&mut Arc::make_mut(it).description),
+            Object::Role(it) => self.description(&mut Arc::make_mut(it).description),
+            Object::Application(it) => {
                 Arc::make_mut(it).source.iter_mut().for_each(|text| self.description(text));
             }
-            Stored::Settings(it) => {
+            Object::Settings(it) => {
                 Arc::make_mut(it).contact.iter_mut().for_each(|text| self.description(text));
             }
-            Stored::User(_)
-            | Stored::Credential(_)
-            | Stored::Group(_)
-            | Stored::Cluster(_)
-            | Stored::Org(_)
-            | Stored::Zone(_)
-            | Stored::Concept(_)
-            | Stored::Store(_)
-            | Stored::Till(_)
-            | Stored::Endpoint(_)
-            | Stored::Entity(_)
-            | Stored::Override(_)
-            | Stored::Platform(_)
-            | Stored::Clock(_)
-            | Stored::Tombstone(_)
-            | Stored::Erasure(_)
-            | Stored::AuditRetention(_)
-            | Stored::Rule(_)
-            | Stored::Hours(_) => {}
+            Object::User(_)
+            | Object::Credential(_)
+            | Object::Group(_)
+            | Object::Cluster(_)
+            | Object::Org(_)
+            | Object::Zone(_)
+            | Object::Concept(_)
+            | Object::Store(_)
+            | Object::Till(_)
+            | Object::Endpoint(_)
+            | Object::Entity(_)
+            | Object::Override(_)
+            | Object::Platform(_)
+            | Object::Clock(_)
+            | Object::Tombstone(_)
+            | Object::Erasure(_)
+            | Object::AuditRetention(_)
+            | Object::Rule(_)
+            | Object::Hours(_) => {}
         }
         if self.is_author(&object.meta().created_by, is_own_credential) {
             object.meta_mut().created_by = self.pseudonym_label();

@@ -9,11 +9,10 @@ use crate::codec::Compound;
 use crate::command::Command;
 use crate::ids::{CredentialId, ObjectId, OrgCode, Revision};
 use crate::name::{Name, fold};
-use crate::object::{Credential, CredentialKind, Secret};
+use crate::object::{AttachmentEdit, AttachmentValue, Credential, CredentialKind, Secret};
 use crate::place::Place;
 use crate::reach::Reach;
 use crate::state::{OrgState, State};
-use crate::stored::{AttachmentEdit, AttachmentValue};
 
 const OFFLINE_SECONDS_DEFAULT: u64 = 72 * 60 * 60;
 

@@ -6,10 +6,9 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::ids::{CredentialId, IssuerId, ObjectId, Revision, Tick, UserId};
-use crate::object::{Credential, Secret};
+use crate::object::{AttachmentKind, AttachmentValue, Credential, Delta, Secret};
 use crate::outcome::AuditRow;
 use crate::state::State;
-use crate::stored::{AttachmentKind, AttachmentValue, Delta};
 
 /// Starts the credential ID under which a node submits a [`SignInCommand`].
 pub const NODE_ACTOR_PREFIX: &str = "sso-node-";

@@ -6,8 +6,8 @@ use crate::access_rule::RuleCommand;
 use crate::command::{Command, Verb};
 use crate::hours::HoursCommand;
 use crate::ids::{ObjectId, OrgCode};
+use crate::object::{AttachmentEdit, AttachmentKind, Delta};
 use crate::review::{ReviewCommand, Verdict};
-use crate::stored::{AttachmentEdit, AttachmentKind, Delta};
 
 /// The properties of a mutation that do not depend on the state.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -9,10 +9,10 @@ use crate::action_table::Table;
 use crate::command::{Command, Verb};
 use crate::follower::Follower;
 use crate::ids::{ModuleId, ObjectId, RuleId};
+use crate::object::{AttachmentEdit, AttachmentValue, Delta, Object};
 use crate::permission::{Actions, ModuleGrant};
 use crate::sign_in::SignInCommand;
 use crate::state::{OrgState, SET, State};
-use crate::stored::{AttachmentEdit, AttachmentValue, Delta, Stored};
 
 impl State {
     /// The urgency of a mutation on this state. A revocation is urgent even if it needs approval.
@@ -96,13 +96,13 @@ fn is_granted(present: &[ModuleGrant], grant: &ModuleGrant) -> bool {
 /// A change of an undo or a policy file counts like the edit that would make it.
 fn of_change(org: &OrgState, change: &Delta) -> Urgency {
     match (&change.before, &change.after) {
-        (_, Some(Stored::Attachment(it))) => of_value(org, &it.target, &it.value),
-        (_, Some(Stored::Rule(rule))) => of_rule(org, &rule.id),
-        (_, Some(Stored::Hours(hours))) => urgent_if(hours.opening.is_closed(), Growth),
-        (Some(Stored::User(old)), Some(Stored::User(new))) => {
+        (_, Some(Object::Attachment(it))) => of_value(org, &it.target, &it.value),
+        (_, Some(Object::Rule(rule))) => of_rule(org, &rule.id),
+        (_, Some(Object::Hours(hours))) => urgent_if(hours.opening.is_closed(), Growth),
+        (Some(Object::User(old)), Some(Object::User(new))) => {
             urgent_if(old.active && !new.active, Growth)
         }
-        (Some(Stored::Attachment(_) | Stored::Rule(_) | Stored::User(_)), None) => Urgent,
+        (Some(Object::Attachment(_) | Object::Rule(_) | Object::User(_)), None) => Urgent,
         _other => Growth,
     }
 }

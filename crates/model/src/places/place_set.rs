@@ -161,17 +161,16 @@ impl<'a> PlaceSet<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::object::{Concept, Meta, Org, Zone};
+    use crate::object::{Concept, Meta, Object, Org, Zone};
     use crate::reach::intersection;
     use crate::state::State;
-    use crate::stored::Stored;
 
     /// Zones and concepts in trees, and a store for each way to lie in them.
     fn state() -> State {
         let (org, name, meta) =
             ("acme".parse().unwrap(), "Some name".parse().unwrap(), Meta::default());
         let mut state = State::default();
-        state.put(&Stored::Org(Arc::new(Org {
+        state.put(&Object::Org(Arc::new(Org {
             org,
             name,
             active: true,
@@ -182,7 +181,7 @@ mod tests {
         let (org, name) = (|| "acme".parse().unwrap(), || "Some name".parse().unwrap());
         for (code, parent) in [("a", None), ("a-1", Some("a")), ("a-2", Some("a-1")), ("b", None)] {
             let parent = parent.map(|parent| parent.parse().unwrap());
-            state.put(&Stored::Zone(Arc::new(Zone {
+            state.put(&Object::Zone(Arc::new(Zone {
                 org: org(),
                 code: code.parse().unwrap(),
                 name: name(),
@@ -193,7 +192,7 @@ mod tests {
         }
         for (code, parent) in [("c", None), ("c-1", Some("c")), ("d", None)] {
             let parent = parent.map(|parent| parent.parse().unwrap());
-            state.put(&Stored::Concept(Arc::new(Concept {
+            state.put(&Object::Concept(Arc::new(Concept {
                 org: org(),
                 code: code.parse().unwrap(),
                 name: name(),
@@ -207,7 +206,7 @@ mod tests {
                 let (details, group) = (None, None);
                 let code = format!("s{zone}{concept}").replace('-', "").parse().unwrap();
                 let (zone, concept) = (zone.parse().ok(), concept.parse().ok());
-                state.put(&Stored::Store(Arc::new(Store {
+                state.put(&Object::Store(Arc::new(Store {
                     org: org(),
                     code,
                     name: name(),

@@ -11,11 +11,10 @@ use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 
 use crate::ids::{ExclusionId, ObjectId, OrgCode, RoleId, SetId, Tick, UserGroupId};
-use crate::object::{RoleGrant, User, UserType};
+use crate::object::{AttachmentKind, AttachmentValue, RoleGrant, User, UserType};
 use crate::place::{Bounds, Place};
 use crate::reach::Reach;
 use crate::state::OrgState;
-use crate::stored::{AttachmentKind, AttachmentValue};
 pub use bypass::{Bypass, BypassSearch};
 pub use extent::Extents;
 

@@ -9,12 +9,11 @@ use serde::{Deserialize, Serialize};
 use crate::command::{Assign, Reference, Verb};
 use crate::ids::{SetId, Tick, UserGroupId, UserId};
 use crate::memberships::EffectiveMembership;
-use crate::object::{Membership, SetGrant, User};
+use crate::object::{Grants, Membership, Object, SetGrant, User};
 use crate::place::{Bounds, Place};
 use crate::reach::Reach;
 use crate::scopes::overlap;
 use crate::state::OrgState;
-use crate::stored::{Grants, Stored};
 
 /// Changes the permission sets of a user group, as `Command::AssignSets` does for a user.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -105,14 +104,14 @@ impl OrgState {
 }
 
 /// The user group whose permission sets a stored object holds, if it is such an attachment.
-pub fn group_of_sets(object: &Stored) -> Option<UserGroupId> {
+pub fn group_of_sets(object: &Object) -> Option<UserGroupId> {
     let Grants::GroupSets(group, _) = object.attached_grants() else { return None };
     Some(group.clone())
 }
 
 /// The permission sets in a stored object. Empty unless it is a user group's attachment of them.
-pub fn stored_sets(object: Option<&Stored>) -> &[SetGrant] {
-    match object.map(Stored::attached_grants) {
+pub fn stored_sets(object: Option<&Object>) -> &[SetGrant] {
+    match object.map(Object::attached_grants) {
         Some(Grants::GroupSets(_, sets)) => sets,
         _other => &[],
     }

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use crate::ids::{ModuleId, ObjectId};
+use crate::object::{AttachmentKind, AttachmentValue};
 use crate::permission::Actions;
 use crate::platform::{Module, Platform};
 use crate::state::OrgState;
-use crate::stored::{AttachmentKind, AttachmentValue};
 
 /// The actions that permission sets may grant on each sub-module.
 pub type CustomModules = BTreeMap<ModuleId, Actions>;

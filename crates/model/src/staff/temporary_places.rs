@@ -11,11 +11,12 @@ use serde::{Deserialize, Serialize};
 
 use crate::command::{Assign, Command, Reference, Verb};
 use crate::ids::{ObjectId, OrgCode, RoleId, SetId, Tick, UserGroupId, UserId};
-use crate::object::{Meta, User, UserMore};
+use crate::object::{
+    Attachment, AttachmentKind, AttachmentValue, Delta, Grants, Meta, Object, User, UserMore,
+};
 use crate::place::{Bounds, Place};
 use crate::scopes::tighter;
 use crate::state::{OrgState, State};
-use crate::stored::{Attachment, AttachmentKind, AttachmentValue, Delta, Grants, Stored};
 
 /// The warning that a permission set lies outside its user's own places, which a [`Widening`] would
 /// remedy. Warnings have no codes on the wire, so clients of every release recognise this one by
@@ -231,7 +232,7 @@ impl State {
                 to_stored(&user, temporary, Meta::default()),
             );
             later.apply(&Delta { before, after });
-            later.put(&Stored::User(user.into()));
+            later.put(&Object::User(user.into()));
         }
         later
     }
@@ -254,7 +255,7 @@ pub fn attachment_id(org: &OrgCode, user: &UserId) -> ObjectId {
 }
 
 /// The object that stores a user's temporary places; `None` if there are none.
-pub fn to_stored(user: &User, temporary: Vec<TemporaryPlace>, meta: Meta) -> Option<Stored> {
+pub fn to_stored(user: &User, temporary: Vec<TemporaryPlace>, meta: Meta) -> Option<Object> {
     if temporary.is_empty() {
         return None;
     }
@@ -264,21 +265,21 @@ pub fn to_stored(user: &User, temporary: Vec<TemporaryPlace>, meta: Meta) -> Opt
 }
 
 /// The user whose temporary places a stored object holds, if it is such an attachment.
-pub fn user_of(object: &Stored) -> Option<UserId> {
+pub fn user_of(object: &Object) -> Option<UserId> {
     let Grants::TemporaryPlaces(user, _) = object.attached_grants() else { return None };
     Some(user.clone())
 }
 
 /// The temporary places in a stored object. Empty unless it is a user's attachment of them.
-pub fn stored_places(object: Option<&Stored>) -> &[TemporaryPlace] {
-    match object.map(Stored::attached_grants) {
+pub fn stored_places(object: Option<&Object>) -> &[TemporaryPlace] {
+    match object.map(Object::attached_grants) {
         Some(Grants::TemporaryPlaces(_, all)) => all,
         _other => &[],
     }
 }
 
 /// A version of a user without the temporary places that the same version of their attachment has.
-pub fn without_temporary(user: &User, attachment: Option<&Stored>) -> User {
+pub fn without_temporary(user: &User, attachment: Option<&Object>) -> User {
     let places = permanent(&user.more().places, stored_places(attachment));
     user.with_more(UserMore { places, ..user.more().clone() })
 }

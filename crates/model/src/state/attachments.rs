@@ -16,10 +16,9 @@ use crate::issuer::OptionsByIssuer;
 use crate::labels::Labels;
 use crate::local_limits::LocalLimits;
 use crate::name::fold;
-use crate::object::SetGrant;
+use crate::object::{Attachment, AttachmentKind, AttachmentValue, Grants, Object, SetGrant};
 use crate::place::Place;
 use crate::provider_session::ProviderSessions;
-use crate::stored::{Attachment, AttachmentKind, AttachmentValue, Grants, Stored};
 
 /// The attachments of an organisation.
 #[derive(Clone, Debug, Default)]
@@ -244,12 +243,12 @@ impl Attachments {
         self.labelled.iter().filter_map(|(store, attachment)| Some((store, attachment.labels()?)))
     }
 
-    pub(super) fn object(&self, target: &ObjectId, kind: AttachmentKind) -> Option<Stored> {
-        self.by_target.get(&(target.clone(), kind)).cloned().map(Stored::Attachment)
+    pub(super) fn object(&self, target: &ObjectId, kind: AttachmentKind) -> Option<Object> {
+        self.by_target.get(&(target.clone(), kind)).cloned().map(Object::Attachment)
     }
 
-    pub(crate) fn objects(&self) -> impl Iterator<Item = Stored> {
-        self.by_target.values().cloned().map(Stored::Attachment)
+    pub(crate) fn objects(&self) -> impl Iterator<Item = Object> {
+        self.by_target.values().cloned().map(Object::Attachment)
     }
 
     /// The old and the new versions of the attachments that differ from those of `older`.
@@ -266,10 +265,10 @@ impl Attachments {
 
     /// Like [`Self::by_target`], as stored objects.
     #[doc(hidden)]
-    pub fn objects_of(&self, target: ObjectId) -> impl Iterator<Item = Stored> {
+    pub fn objects_of(&self, target: ObjectId) -> impl Iterator<Item = Object> {
         let from = self.by_target.range((target.clone(), AttachmentKind::ExternalId)..);
         let own = from.take_while(move |((of, _), _)| *of == target);
-        own.map(|(_, attachment)| Stored::Attachment(attachment.clone()))
+        own.map(|(_, attachment)| Object::Attachment(attachment.clone()))
     }
 
     pub(super) fn put(&mut self, attachment: Arc<Attachment>) {

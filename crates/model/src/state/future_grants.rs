@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use super::State;
 use crate::ids::{ObjectId, Tick};
+use crate::object::{AttachmentValue, Object};
 use crate::place::Bounds;
-use crate::stored::{AttachmentValue, Stored};
 
 #[doc(hidden)]
 impl State {
@@ -28,33 +28,33 @@ impl State {
 }
 
 /// Covers each kind of object for which `bounds_of` returns a start.
-fn started_part(mut object: Stored, moment: Tick) -> Option<Stored> {
+fn started_part(mut object: Object, moment: Tick) -> Option<Object> {
     let has_started = |bounds: Bounds| bounds.not_before.is_none_or(|start| start <= moment);
 
     match &mut object {
-        Stored::User(user) => {
+        Object::User(user) => {
             let mut more = user.more().clone();
             more.groups.retain(|it| has_started(it.bounds));
             more.sets.retain(|it| has_started(it.bounds));
             more.roles.retain(|it| has_started(it.bounds));
             *user = Arc::new(user.with_more(more));
         }
-        Stored::UserGroup(group) => {
+        Object::UserGroup(group) => {
             Arc::make_mut(&mut Arc::make_mut(group).controls).retain(|it| has_started(it.bounds));
         }
-        Stored::Application(application) => {
+        Object::Application(application) => {
             let roles = Arc::make_mut(&mut Arc::make_mut(application).roles);
             roles.retain(|it| has_started(it.bounds));
         }
         // It must remain, because an application without any key is not locked out.
-        Stored::Credential(key) if !has_started(key.bounds) => Arc::make_mut(key).revoked = true,
-        Stored::Attachment(attachment) => match &mut Arc::make_mut(attachment).value {
+        Object::Credential(key) if !has_started(key.bounds) => Arc::make_mut(key).revoked = true,
+        Object::Attachment(attachment) => match &mut Arc::make_mut(attachment).value {
             AttachmentValue::PermissionSets(all) => all.retain(|it| has_started(it.bounds)),
             AttachmentValue::TemporaryPlaces(all) => all.retain(|it| has_started(it.bounds)),
             AttachmentValue::PlacedMemberships(all) => all.retain(|it| has_started(it.bounds)),
             _without_periods => {}
         },
-        Stored::Rule(rule) if !has_started(rule.terms.bounds) => return None,
+        Object::Rule(rule) if !has_started(rule.terms.bounds) => return None,
         _started => {}
     }
     Some(object)

@@ -9,8 +9,8 @@ use super::put::{join, leave};
 use super::{Attachments, OrgState};
 use crate::ids::{ObjectId, UserGroupId, UserId};
 use crate::memberships::PlacedMemberships;
+use crate::object::{Attachment, AttachmentValue};
 use crate::place::Place;
-use crate::stored::{Attachment, AttachmentValue};
 
 /// Placed memberships are listed whatever their periods are.
 #[derive(Clone, Debug, Default)]

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::OrgState;
 use crate::name::{Name, confusable, fold, lookup_keys};
-use crate::stored::Stored;
+use crate::object::Object;
 
 /// The kinds of names. A name is unique in an org among names of its kind. This is the kind of
 /// access controls' names.
@@ -39,58 +39,58 @@ pub struct NameEntry {
 
 /// Returns the name that must be unique among objects of a kind, with the kind and the object's id.
 /// For a user, it is the e-mail address.
-pub fn unique_name(object: &Stored) -> Option<(&'static str, Arc<str>, Arc<str>)> {
+pub fn unique_name(object: &Object) -> Option<(&'static str, Arc<str>, Arc<str>)> {
     match object {
-        Stored::Group(o) => Some((GROUP, o.id.clone().into(), o.name.clone().into())),
-        Stored::Control(o) => Some((CONTROL, o.id.clone().into(), o.name.clone().into())),
-        Stored::UserGroup(o) => Some((USER_GROUP, o.id.clone().into(), o.name.clone().into())),
-        Stored::Set(o) => Some((SET, o.id.clone().into(), o.name.clone().into())),
-        Stored::Role(o) => Some((ROLE, o.id.clone().into(), o.name.clone().into())),
-        Stored::Application(o) => Some((APPLICATION, o.id.clone().into(), o.name.clone().into())),
-        Stored::User(o) => o.more().email.clone().map(|email| (EMAIL, o.id.clone().into(), email)),
+        Object::Group(o) => Some((GROUP, o.id.clone().into(), o.name.clone().into())),
+        Object::Control(o) => Some((CONTROL, o.id.clone().into(), o.name.clone().into())),
+        Object::UserGroup(o) => Some((USER_GROUP, o.id.clone().into(), o.name.clone().into())),
+        Object::Set(o) => Some((SET, o.id.clone().into(), o.name.clone().into())),
+        Object::Role(o) => Some((ROLE, o.id.clone().into(), o.name.clone().into())),
+        Object::Application(o) => Some((APPLICATION, o.id.clone().into(), o.name.clone().into())),
+        Object::User(o) => o.more().email.clone().map(|email| (EMAIL, o.id.clone().into(), email)),
         _shares_its_name => None,
     }
 }
 
 /// The name that an object is shown by.
-pub fn shown_name(object: &Stored) -> Option<&Name> {
+pub fn shown_name(object: &Object) -> Option<&Name> {
     match object {
-        Stored::Org(o) => Some(&o.name),
-        Stored::Zone(o) => Some(&o.name),
-        Stored::Concept(o) => Some(&o.name),
-        Stored::Store(o) => Some(&o.name),
-        Stored::Till(o) => o.name.as_ref(),
-        Stored::Endpoint(o) => o.name.as_ref(),
-        Stored::Group(o) => Some(&o.name),
-        Stored::User(o) => Some(&o.name),
-        Stored::Credential(o) => Some(&o.label),
-        Stored::Entity(o) => Some(&o.name),
-        Stored::Control(o) => Some(&o.name),
-        Stored::UserGroup(o) => Some(&o.name),
-        Stored::Set(o) => Some(&o.name),
-        Stored::Role(o) => Some(&o.name),
-        Stored::Application(o) => Some(&o.name),
-        Stored::Cluster(_)
-        | Stored::Resource(_)
-        | Stored::Tombstone(_)
-        | Stored::Attachment(_)
-        | Stored::Record(_)
-        | Stored::Erasure(_)
-        | Stored::AuditRetention(_)
-        | Stored::Rule(_)
-        | Stored::Hours(_)
-        | Stored::Scope(_)
-        | Stored::Override(_)
-        | Stored::Settings(_)
-        | Stored::Platform(_)
-        | Stored::Clock(_)
-        | Stored::Proposal(_) => None,
+        Object::Org(o) => Some(&o.name),
+        Object::Zone(o) => Some(&o.name),
+        Object::Concept(o) => Some(&o.name),
+        Object::Store(o) => Some(&o.name),
+        Object::Till(o) => o.name.as_ref(),
+        Object::Endpoint(o) => o.name.as_ref(),
+        Object::Group(o) => Some(&o.name),
+        Object::User(o) => Some(&o.name),
+        Object::Credential(o) => Some(&o.label),
+        Object::Entity(o) => Some(&o.name),
+        Object::Control(o) => Some(&o.name),
+        Object::UserGroup(o) => Some(&o.name),
+        Object::Set(o) => Some(&o.name),
+        Object::Role(o) => Some(&o.name),
+        Object::Application(o) => Some(&o.name),
+        Object::Cluster(_)
+        | Object::Resource(_)
+        | Object::Tombstone(_)
+        | Object::Attachment(_)
+        | Object::Record(_)
+        | Object::Erasure(_)
+        | Object::AuditRetention(_)
+        | Object::Rule(_)
+        | Object::Hours(_)
+        | Object::Scope(_)
+        | Object::Override(_)
+        | Object::Settings(_)
+        | Object::Platform(_)
+        | Object::Clock(_)
+        | Object::Proposal(_) => None,
     }
 }
 
 impl OrgState {
     /// Adds the unique name of an object to the index, or removes it.
-    pub(super) fn note_name(&mut self, object: &Stored, there: bool) {
+    pub(super) fn note_name(&mut self, object: &Object, there: bool) {
         let Some((kind, id, name)) = unique_name(object) else { return };
         for key in lookup_keys(&name) {
             let key = if key == *name { name.clone() } else { key.into() };

@@ -12,27 +12,26 @@ use crate::codec::IdKind;
 use crate::ids::*;
 use crate::object::*;
 use crate::place::{Bounds, Place};
-use crate::stored::{Delta, Stored};
 
 /// Returns whether objects of this kind are indexed by name, or can have time limits.
-fn is_noted(object: &Stored) -> bool {
+fn is_noted(object: &Object) -> bool {
     let named =
-        matches!(object, Stored::Group(_) | Stored::Control(_) | Stored::Set(_) | Stored::Role(_));
-    let both = matches!(object, Stored::User(_) | Stored::UserGroup(_) | Stored::Application(_));
+        matches!(object, Object::Group(_) | Object::Control(_) | Object::Set(_) | Object::Role(_));
+    let both = matches!(object, Object::User(_) | Object::UserGroup(_) | Object::Application(_));
     named
         || both
         || !object.attached_grants().periods().is_empty()
         || object.local_limits().is_some()
         || matches!(
             object,
-            Stored::Override(_) | Stored::Credential(_) | Stored::Proposal(_) | Stored::Rule(_)
+            Object::Override(_) | Object::Credential(_) | Object::Proposal(_) | Object::Rule(_)
         )
 }
 
 /// Returns the time limits in an object.
-pub fn bounds_of(object: &Stored) -> Vec<Bounds> {
+pub fn bounds_of(object: &Object) -> Vec<Bounds> {
     match object {
-        Stored::User(o) => {
+        Object::User(o) => {
             let more = o.more();
             let groups = more.groups.iter().map(|membership| membership.bounds);
             groups
@@ -40,38 +39,38 @@ pub fn bounds_of(object: &Stored) -> Vec<Bounds> {
                 .chain(more.roles.iter().map(|grant| grant.bounds))
                 .collect()
         }
-        Stored::UserGroup(o) => o.controls.iter().map(|grant| grant.bounds).collect(),
-        Stored::Application(o) => o.roles.iter().map(|grant| grant.bounds).collect(),
-        Stored::Override(o) => vec![Bounds { not_before: None, not_after: Some(o.until) }],
-        Stored::Credential(o) => vec![o.bounds],
-        Stored::Proposal(o) => vec![Bounds { not_before: None, not_after: Some(o.until) }],
-        Stored::Attachment(o) => match o.local_limits() {
+        Object::UserGroup(o) => o.controls.iter().map(|grant| grant.bounds).collect(),
+        Object::Application(o) => o.roles.iter().map(|grant| grant.bounds).collect(),
+        Object::Override(o) => vec![Bounds { not_before: None, not_after: Some(o.until) }],
+        Object::Credential(o) => vec![o.bounds],
+        Object::Proposal(o) => vec![Bounds { not_before: None, not_after: Some(o.until) }],
+        Object::Attachment(o) => match o.local_limits() {
             Some((_, all)) => all.limits.iter().map(|limit| limit.bounds).collect(),
             None => o.grants().periods(),
         },
-        Stored::Rule(o) => vec![o.terms.bounds],
-        Stored::Cluster(_)
-        | Stored::Org(_)
-        | Stored::Zone(_)
-        | Stored::Concept(_)
-        | Stored::Store(_)
-        | Stored::Till(_)
-        | Stored::Resource(_)
-        | Stored::Endpoint(_)
-        | Stored::Group(_)
-        | Stored::Scope(_)
-        | Stored::Entity(_)
-        | Stored::Control(_)
-        | Stored::Set(_)
-        | Stored::Role(_)
-        | Stored::Settings(_)
-        | Stored::Platform(_)
-        | Stored::Clock(_)
-        | Stored::Tombstone(_)
-        | Stored::Record(_)
-        | Stored::Erasure(_)
-        | Stored::AuditRetention(_)
-        | Stored::Hours(_) => Vec::new(),
+        Object::Rule(o) => vec![o.terms.bounds],
+        Object::Cluster(_)
+        | Object::Org(_)
+        | Object::Zone(_)
+        | Object::Concept(_)
+        | Object::Store(_)
+        | Object::Till(_)
+        | Object::Resource(_)
+        | Object::Endpoint(_)
+        | Object::Group(_)
+        | Object::Scope(_)
+        | Object::Entity(_)
+        | Object::Control(_)
+        | Object::Set(_)
+        | Object::Role(_)
+        | Object::Settings(_)
+        | Object::Platform(_)
+        | Object::Clock(_)
+        | Object::Tombstone(_)
+        | Object::Record(_)
+        | Object::Erasure(_)
+        | Object::AuditRetention(_)
+        | Object::Hours(_) => Vec::new(),
     }
 }
 
@@ -109,77 +108,77 @@ impl State {
 
     /// Adds an object, or replaces the one with its id. A state is loaded by calling this for each
     /// of its objects.
-    pub fn put(&mut self, object: &Stored) {
+    pub fn put(&mut self, object: &Object) {
         if let Some(old) = is_noted(object).then(|| self.get(&object.id())).flatten() {
             self.note(&old, false);
         }
         match object {
-            Stored::Cluster(o) => self.cluster = Some(o.clone()),
-            Stored::Org(o) => match self.orgs.get_mut(&o.org) {
+            Object::Cluster(o) => self.cluster = Some(o.clone()),
+            Object::Org(o) => match self.orgs.get_mut(&o.org) {
                 Some(org) => Arc::make_mut(org).org = o.clone(),
                 None => {
                     self.orgs.insert(o.org.clone(), Arc::new(OrgState::new(o.clone())));
                 }
             },
-            Stored::Zone(o) => self.in_org(&o.org, |org| org.put_zone(&o.code, Some(o))),
-            Stored::Concept(o) => self.in_org(&o.org, |org| org.put_concept(&o.code, Some(o))),
-            Stored::Store(o) => self.in_org(&o.org, |org| org.put_store(o)),
-            Stored::Till(o) => self.in_org(&o.org, |org| {
+            Object::Zone(o) => self.in_org(&o.org, |org| org.put_zone(&o.code, Some(o))),
+            Object::Concept(o) => self.in_org(&o.org, |org| org.put_concept(&o.code, Some(o))),
+            Object::Store(o) => self.in_org(&o.org, |org| org.put_store(o)),
+            Object::Till(o) => self.in_org(&o.org, |org| {
                 org.recount([&o.store], |org| {
                     org.tills.insert((o.store.clone(), o.code.clone()), o.clone());
                 });
             }),
-            Stored::Resource(o) => self.in_org(&o.org, |org| {
+            Object::Resource(o) => self.in_org(&o.org, |org| {
                 org.resources.insert(o.id.clone(), o.clone());
             }),
-            Stored::Endpoint(o) => self.in_org(&o.org, |org| org.put_endpoint(o)),
-            Stored::Group(o) => self.in_org(&o.org, |org| {
+            Object::Endpoint(o) => self.in_org(&o.org, |org| org.put_endpoint(o)),
+            Object::Group(o) => self.in_org(&o.org, |org| {
                 org.groups.insert(o.id.clone(), o.clone());
             }),
-            Stored::User(o) => self.in_org(&o.org, |org| org.put_user(o)),
-            Stored::Tombstone(o) => self.in_org(&o.org, |org| {
+            Object::User(o) => self.in_org(&o.org, |org| org.put_user(o)),
+            Object::Tombstone(o) => self.in_org(&o.org, |org| {
                 org.retired.insert(o.what.clone(), o.clone());
             }),
-            Stored::Attachment(o) => self.in_org(&o.org, |org| org.attachments.put(o.clone())),
-            Stored::Rule(o) => self.in_org(&o.org, |org| org.rules.put(o)),
-            Stored::Hours(o) => self.in_org(&o.org, |org| {
+            Object::Attachment(o) => self.in_org(&o.org, |org| org.attachments.put(o.clone())),
+            Object::Rule(o) => self.in_org(&o.org, |org| org.rules.put(o)),
+            Object::Hours(o) => self.in_org(&o.org, |org| {
                 org.hours.insert((o.place.clone(), o.opening.date()), o.clone());
             }),
-            Stored::Record(o) => self.put_record(o.clone()),
-            Stored::Erasure(o) => self.in_org(&o.org, |org| {
+            Object::Record(o) => self.put_record(o.clone()),
+            Object::Erasure(o) => self.in_org(&o.org, |org| {
                 org.erasures.insert(o.pseudonym.clone(), o.clone());
             }),
-            Stored::Credential(o) => {
+            Object::Credential(o) => {
                 self.credentials.insert(o.id.clone(), o.clone());
             }
-            Stored::Scope(o) => self.in_org(&o.org, |org| {
+            Object::Scope(o) => self.in_org(&o.org, |org| {
                 org.scopes.insert(o.id.clone(), o.clone());
             }),
-            Stored::Entity(o) => self.in_org(&o.org, |org| {
+            Object::Entity(o) => self.in_org(&o.org, |org| {
                 org.entities.insert(o.id.clone(), o.clone());
             }),
-            Stored::Control(o) => self.in_org(&o.org, |org| {
+            Object::Control(o) => self.in_org(&o.org, |org| {
                 org.controls.insert(o.id.clone(), o.clone());
             }),
-            Stored::UserGroup(o) => self.in_org(&o.org, |org| org.put_user_group(o)),
-            Stored::Set(o) => self.in_org(&o.org, |org| {
+            Object::UserGroup(o) => self.in_org(&o.org, |org| org.put_user_group(o)),
+            Object::Set(o) => self.in_org(&o.org, |org| {
                 org.sets.insert(o.id.clone(), o.clone());
             }),
-            Stored::Role(o) => self.in_org(&o.org, |org| {
+            Object::Role(o) => self.in_org(&o.org, |org| {
                 org.roles.insert(o.id.clone(), o.clone());
             }),
-            Stored::Application(o) => self.in_org(&o.org, |org| org.put_application(o)),
-            Stored::Override(o) => self.in_org(&o.org, |org| {
+            Object::Application(o) => self.in_org(&o.org, |org| org.put_application(o)),
+            Object::Override(o) => self.in_org(&o.org, |org| {
                 org.overrides.insert(o.store.clone(), o.clone());
             }),
-            Stored::Settings(o) => self.in_org(&o.org, |org| org.settings = Some(o.clone())),
-            Stored::AuditRetention(o) => self.audit_retention = Some(o.clone()),
-            Stored::Platform(o) => self.platform = o.clone(),
-            Stored::Clock(o) => {
+            Object::Settings(o) => self.in_org(&o.org, |org| org.settings = Some(o.clone())),
+            Object::AuditRetention(o) => self.audit_retention = Some(o.clone()),
+            Object::Platform(o) => self.platform = o.clone(),
+            Object::Clock(o) => {
                 self.clock = o.tick;
                 self.clock_record = Some(o.clone());
             }
-            Stored::Proposal(o) => self.in_org(&o.org, |org| {
+            Object::Proposal(o) => self.in_org(&o.org, |org| {
                 org.proposals.insert(o.id, o.clone());
             }),
         }
@@ -287,7 +286,7 @@ impl State {
     }
 
     /// Adds an object's name and the moments of its time limits to the indexes, or removes them.
-    fn note(&mut self, object: &Stored, there: bool) {
+    fn note(&mut self, object: &Object, there: bool) {
         for moment in bounds_of(object).iter().flat_map(Bounds::moments) {
             let key = (moment, object.id());
             if there {
@@ -296,7 +295,7 @@ impl State {
                 self.moments.remove(&key);
             }
         }
-        if let Stored::Credential(credential) = object {
+        if let Object::Credential(credential) = object {
             self.note_credential(credential, there);
         }
         if let Some(org) = object.org() {

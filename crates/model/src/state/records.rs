@@ -6,9 +6,9 @@ use imbl::OrdMap;
 
 use super::State;
 use crate::ids::{OrgCode, ReviewId, Tick, UserId};
+use crate::object::{Object, Record, RecordId, RecordValue};
 use crate::review::{Review, ReviewedUser};
 use crate::schedule::{Schedule, ScheduleId, ScheduleStatus};
-use crate::stored::{Record, RecordId, RecordValue, Stored};
 
 /// No code sorts before this one, because codes start with a letter or a digit.
 const FIRST_CODE: &str = "0";
@@ -65,8 +65,8 @@ impl Records {
         records.map_while(|it| as_reviewed_user(it)).take_while(move |it| it.review == review)
     }
 
-    pub(super) fn objects(&self) -> impl Iterator<Item = Stored> {
-        self.0.values().cloned().map(Stored::Record)
+    pub(super) fn objects(&self) -> impl Iterator<Item = Object> {
+        self.0.values().cloned().map(Object::Record)
     }
 }
 

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::access_rule::RuleAction;
 use crate::condition::Property;
 use crate::ids::{CredentialId, ObjectId, RuleId, UserGroupId};
-use crate::stored::Delta;
+use crate::object::Delta;
 
 /// Stored beside a pending proposal or schedule. Work from before cluster version 3 has none.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]

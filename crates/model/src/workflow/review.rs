@@ -14,8 +14,8 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::ids::{ReviewId, Revision, Tick, UserId};
+use crate::object::{Delta, Record, RecordValue};
 use crate::place::Place;
-use crate::stored::{Delta, Record, RecordValue};
 pub use command::{ReviewCommand, SeenRight};
 pub use right::{RightKey, RightKind};
 #[doc(hidden)]

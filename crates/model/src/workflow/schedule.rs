@@ -11,8 +11,7 @@ use crate::command::Command;
 use crate::credential::Principal;
 use crate::ids::{CredentialId, Tick, UserId};
 use crate::name::abbreviate;
-use crate::object::CredentialKind;
-use crate::stored::Delta;
+use crate::object::{CredentialKind, Delta};
 
 /// Identifies a scheduled change. It is the revision at which the change was scheduled.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]

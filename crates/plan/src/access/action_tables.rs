@@ -11,10 +11,10 @@ use bailiwick_model::limits::{
     NAME_CHARS_MAX, ROW_TESTS_MAX,
 };
 use bailiwick_model::name::abbreviate;
+use bailiwick_model::object::{AttachmentKind, AttachmentValue, Delta, Object};
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::scopes::canonical;
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::stored::{AttachmentKind, AttachmentValue, Delta, Stored};
 
 use super::scopes;
 use crate::invariants::Transition;
@@ -118,7 +118,7 @@ pub(crate) fn warn_of_flaws(changes: &[Delta]) -> Vec<Arc<str>> {
     warnings
 }
 
-fn table_in(object: Option<&Stored>) -> Option<(&EntityId, &Table)> {
+fn table_in(object: Option<&Object>) -> Option<(&EntityId, &Table)> {
     let attachment = object?.attachment()?;
     match (&attachment.target, &attachment.value) {
         (ObjectId::Entity(_, entity), AttachmentValue::ActionTable(table)) => Some((entity, table)),
@@ -141,7 +141,7 @@ pub(crate) fn warn_of_time_zones(
     // The first opening hours concern every store. Later, only new and edited stores matter.
     let (mut lacking, mut moved): (Vec<&str>, Vec<&str>) = if has_opening_hours(old) {
         let changed = changes.iter().filter_map(|change| match &change.after {
-            Some(Stored::Store(store)) => Some(store.code.as_str()),
+            Some(Object::Store(store)) => Some(store.code.as_str()),
             _other => None,
         });
         changed.partition(|store| !old.stores.contains_key(*store))

@@ -12,7 +12,6 @@ use bailiwick_model::object::*;
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::path::Template;
 use bailiwick_model::state::OrgState;
-use bailiwick_model::stored::{Delta, Stored};
 
 use super::routes;
 use crate::draft::Draft;
@@ -52,7 +51,7 @@ pub(crate) fn create_resource(
 fn put_resource(draft: &mut Draft<'_>, org: &OrgCode, id: &ResourceId, description: Arc<str>) {
     let meta = draft.new_meta();
     let resource = Resource { org: org.clone(), id: id.clone(), description, meta };
-    draft.put(Stored::Resource(Arc::new(resource)));
+    draft.put(Object::Resource(Arc::new(resource)));
 }
 
 /// Warns of the access groups that already have cells for a new resource. Built-in groups list
@@ -60,7 +59,7 @@ fn put_resource(draft: &mut Draft<'_>, org: &OrgCode, id: &ResourceId, descripti
 pub(crate) fn warn_of_cells(draft: &mut Draft<'_>) {
     let state = draft.state;
     let created = |change: &Delta| match (&change.before, &change.after) {
-        (None, Some(Stored::Resource(resource))) => Some(resource.clone()),
+        (None, Some(Object::Resource(resource))) => Some(resource.clone()),
         _other => None,
     };
     let created: Vec<Arc<Resource>> = draft.changes().iter().filter_map(created).collect();
@@ -136,7 +135,7 @@ pub(crate) fn put_endpoints(
         endpoint.class = row.class.unwrap_or(endpoint.class);
         endpoint.level = row.level.unwrap_or(endpoint.level);
         endpoint.routes = routes::with_row(state, &endpoint, row);
-        draft.put(Stored::Endpoint(Arc::new(endpoint)));
+        draft.put(Object::Endpoint(Arc::new(endpoint)));
     }
     Ok(())
 }
@@ -147,7 +146,7 @@ fn put_implied_scope(draft: &mut Draft<'_>, org: &OrgCode, id: ScopeId) {
     // the platform's scopes with such names.
     let own = ["_own", "Own"].iter().any(|suffix| id.as_str().ends_with(suffix));
     let scope = Scope { org: org.clone(), id, description: "".into(), own, meta: draft.new_meta() };
-    draft.put(Stored::Scope(Arc::new(scope)));
+    draft.put(Object::Scope(Arc::new(scope)));
 }
 
 /// The endpoint to which a row's fields are applied.

@@ -12,7 +12,6 @@ use bailiwick_model::object::*;
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::scopes::find as find_scope;
 use bailiwick_model::state::{CONTROL, OrgState, State};
-use bailiwick_model::stored::Stored;
 
 use super::scopes;
 use crate::draft::Draft;
@@ -79,7 +78,7 @@ pub(crate) fn create(
         scopes: Arc::new(scopes::resolve(draft.state, state, named, &[])?),
         meta: draft.new_meta(),
     };
-    draft.put(Stored::Control(Arc::new(control)));
+    draft.put(Object::Control(Arc::new(control)));
     Ok(())
 }
 
@@ -110,7 +109,7 @@ pub(crate) fn edit(
     if edit.verb == Verb::Set || !edit.scopes.is_empty() {
         control.scopes = Arc::new(edited_scopes(draft, state, &control.scopes, edit)?);
     }
-    draft.put(Stored::Control(Arc::new(control)));
+    draft.put(Object::Control(Arc::new(control)));
     Ok(())
 }
 
@@ -158,7 +157,7 @@ pub(crate) fn remove(
     for group in groups_with(state, id) {
         let controls =
             group.controls.iter().filter(|grant| grant.control != *id).cloned().collect();
-        draft.put(Stored::UserGroup(Arc::new(UserGroup {
+        draft.put(Object::UserGroup(Arc::new(UserGroup {
             controls: Arc::new(controls),
             ..(**group).clone()
         })));

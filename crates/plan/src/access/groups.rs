@@ -13,7 +13,6 @@ use bailiwick_model::not_found;
 use bailiwick_model::object::*;
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::state::{GROUP, OrgState, State};
-use bailiwick_model::stored::{Delta, Stored};
 
 use super::catalogue::resource_unknown;
 use crate::draft::Draft;
@@ -63,7 +62,7 @@ pub(crate) fn create(
         grants: Arc::new(grants),
         meta: draft.new_meta(),
     };
-    draft.put(Stored::Group(Arc::new(group)));
+    draft.put(Object::Group(Arc::new(group)));
     Ok(())
 }
 
@@ -105,7 +104,7 @@ pub(crate) fn edit(
         group.grants = Arc::new(merge_cells(state, &current, cells)?);
     }
 
-    draft.put(Stored::Group(Arc::new(group)));
+    draft.put(Object::Group(Arc::new(group)));
     Ok(())
 }
 
@@ -122,7 +121,7 @@ pub(crate) fn deactivate(
             format!("access group `{}` is built-in and cannot be deactivated", group.name);
         return Err(Rejection::new(RejectionCode::BuiltinImmutable, message));
     }
-    draft.put(Stored::Group(Arc::new(Group { active: false, ..(**group).clone() })));
+    draft.put(Object::Group(Arc::new(Group { active: false, ..(**group).clone() })));
     Ok(())
 }
 
@@ -133,7 +132,7 @@ pub(crate) fn reactivate(
     reference: &GroupRef,
 ) -> Result<(), Rejection> {
     let group = known(org_of(draft.state, org)?, reference)?;
-    draft.put(Stored::Group(Arc::new(Group { active: true, ..(**group).clone() })));
+    draft.put(Object::Group(Arc::new(Group { active: true, ..(**group).clone() })));
     Ok(())
 }
 
@@ -262,7 +261,7 @@ pub(crate) fn allocate(
     let mut seen = BTreeSet::new();
     for code in stores.iter().filter(|code| seen.insert(*code)) {
         let Some(store) = state.stores.get(code) else { continue };
-        draft.put(Stored::Store(Arc::new(Store {
+        draft.put(Object::Store(Arc::new(Store {
             group: group.clone(),
             observe,
             ..(**store).clone()
@@ -303,7 +302,7 @@ pub(crate) fn put_allocations(
         if let Some(id) = &group {
             draft.read(ObjectId::Group(org.clone(), id.clone()));
         }
-        draft.put(Stored::Store(Arc::new(Store { group, observe: false, ..(**store).clone() })));
+        draft.put(Object::Store(Arc::new(Store { group, observe: false, ..(**store).clone() })));
         crate::time::settle(draft, org, &store.code);
     }
     Ok(())
@@ -366,7 +365,7 @@ pub(crate) fn invalid_cell_warnings(
     changes: &[Delta],
 ) -> Vec<Arc<str>> {
     let groups = changes.iter().filter_map(|change| match &change.after {
-        Some(Stored::Group(group)) => Some(group),
+        Some(Object::Group(group)) => Some(group),
         _other => None,
     });
     let warnings = groups.flat_map(|group| {
@@ -395,8 +394,8 @@ pub(crate) fn warn_of_stores_without_group(
     }
 
     let stores = changes.iter().filter_map(|change| match (&change.before, &change.after) {
-        (Some(Stored::Store(old)), _) if old.group.is_none() => None,
-        (_, Some(Stored::Store(new))) => new.group.is_none().then_some(&new.code),
+        (Some(Object::Store(old)), _) if old.group.is_none() => None,
+        (_, Some(Object::Store(new))) => new.group.is_none().then_some(&new.code),
         _other => None,
     });
     let stores = crate::objects::list_items(stores);

@@ -20,9 +20,9 @@ use bailiwick_model::local_limits::{LimitCommand, LocalLimit, LocalLimits, copie
 use bailiwick_model::moment::moment;
 use bailiwick_model::mutation::Mutation;
 use bailiwick_model::not_found;
+use bailiwick_model::object::{AttachmentValue, Delta, Object};
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::stored::{AttachmentValue, Delta, Stored};
 
 use super::rules::invalid;
 use crate::Origin;
@@ -222,9 +222,9 @@ fn affected_rules(state: &State, changes: &[Delta]) -> BTreeSet<(OrgCode, RuleId
     let mut rearranged = BTreeSet::new();
     for change in changes {
         match change.object() {
-            Some(Stored::Rule(_) | Stored::Attachment(_)) => changed.extend(change.id()),
-            Some(Stored::Clock(clock)) => changed.extend(state.flipping(clock.tick).cloned()),
-            Some(Stored::Store(_) | Stored::Zone(_) | Stored::Concept(_))
+            Some(Object::Rule(_) | Object::Attachment(_)) => changed.extend(change.id()),
+            Some(Object::Clock(clock)) => changed.extend(state.flipping(clock.tick).cloned()),
+            Some(Object::Store(_) | Object::Zone(_) | Object::Concept(_))
                 if change.after.is_none()
                     || !moved_places(std::slice::from_ref(change)).is_empty() =>
             {
@@ -277,7 +277,7 @@ fn expand_rule(
 
     // Readers of a commit tell the derived parts of its changes by the attachment.
     let is_part = |change: &Delta| {
-        matches!(change.object(), Some(Stored::Rule(rule))
+        matches!(change.object(), Some(Object::Rule(rule))
             if rule.org == *code && old.written_id(&rule.id) == id)
     };
     if draft.changes().iter().any(is_part) {

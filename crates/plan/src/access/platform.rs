@@ -10,7 +10,6 @@ use bailiwick_model::issuer::{KeySource, host_of};
 use bailiwick_model::object::*;
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::state::{CONTROL, GROUP, OrgState, ROLE, SET, State};
-use bailiwick_model::stored::Stored;
 
 use super::routes::never_for_applications;
 use crate::draft::Draft;
@@ -135,15 +134,15 @@ fn put(draft: &mut Draft<'_>, platform: &Platform) {
     let state = draft.state;
     if let Some(cluster) = &state.cluster {
         let cluster = Cluster { catalogue: platform.version, ..(**cluster).clone() };
-        draft.put(Stored::Cluster(Arc::new(cluster)));
+        draft.put(Object::Cluster(Arc::new(cluster)));
     }
 
     let meta = draft.new_meta_by(catalogue::VENDOR.into());
-    draft.put(Stored::Platform(Arc::new(Platform { meta: meta.clone(), ..platform.clone() })));
+    draft.put(Object::Platform(Arc::new(Platform { meta: meta.clone(), ..platform.clone() })));
 
     for org in state.orgs.values() {
         for group in catalogue::groups_of(platform, &org.org.org, &meta) {
-            draft.put(Stored::Group(Arc::new(group)));
+            draft.put(Object::Group(Arc::new(group)));
         }
     }
 }

@@ -13,11 +13,11 @@ use bailiwick_model::access_rule::{
 use bailiwick_model::command::{Actor, Reference};
 use bailiwick_model::ids::{ObjectId, OrgCode, RuleId, UserGroupId};
 use bailiwick_model::local_limits::{LimitCommand, LocalLimit};
+use bailiwick_model::object::{Delta, Object};
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::{Bounds, Place};
 use bailiwick_model::place_set::PlaceSet;
 use bailiwick_model::state::OrgState;
-use bailiwick_model::stored::{Delta, Stored};
 use bailiwick_model::{not_found, rule_lint};
 
 pub(crate) use self::validation::{check, check_member_count, check_types, invalid, validate};
@@ -169,7 +169,7 @@ pub(crate) fn list_rules(org: Transition<'_>, ids: &[&RuleId], actor: &Actor) ->
 /// The rules that some changes create or edit.
 fn written(changes: &[Delta]) -> impl Iterator<Item = &AccessRule> {
     changes.iter().filter_map(|change| match &change.after {
-        Some(Stored::Rule(rule)) => Some(&**rule),
+        Some(Object::Rule(rule)) => Some(&**rule),
         _other => None,
     })
 }

@@ -11,7 +11,6 @@ use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::platform::{Platform, ScopeLevel};
 use bailiwick_model::scopes::{all, canonical, find, generated};
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::stored::{Delta, Stored};
 
 use crate::draft::Draft;
 use crate::invariants::Transition;
@@ -38,7 +37,7 @@ pub(crate) fn create(
         own,
         meta: draft.new_meta(),
     };
-    draft.put(Stored::Scope(Arc::new(scope)));
+    draft.put(Object::Scope(Arc::new(scope)));
     Ok(())
 }
 
@@ -67,7 +66,7 @@ pub(crate) fn create_entity(
             format!("entity `{id}` already exists"),
         ));
     }
-    draft.put(Stored::Entity(Arc::new(Entity {
+    draft.put(Object::Entity(Arc::new(Entity {
         org: org.clone(),
         id: id.clone(),
         name: name.clone(),
@@ -152,10 +151,10 @@ pub(crate) fn validate_use(org: Transition<'_>, changes: &[Delta]) -> Result<(),
 }
 
 /// The scopes that an object defines.
-fn defined_by(object: &Stored) -> Vec<ScopeId> {
+fn defined_by(object: &Object) -> Vec<ScopeId> {
     match object {
-        Stored::Scope(scope) => vec![scope.id.clone()],
-        Stored::Entity(entity) => of_entity(&entity.id),
+        Object::Scope(scope) => vec![scope.id.clone()],
+        Object::Entity(entity) => of_entity(&entity.id),
         _other => Vec::new(),
     }
 }

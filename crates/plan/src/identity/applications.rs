@@ -10,7 +10,6 @@ use bailiwick_model::object::*;
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::Bounds;
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::stored::{Delta, Stored};
 use bailiwick_model::{not_found, scopes};
 
 use super::credentials;
@@ -75,7 +74,7 @@ pub(crate) fn register(draft: &mut Draft<'_>, command: &Command) -> Result<(), R
     if let Some(key) = key {
         put_key(draft, &application, key)?;
     }
-    draft.put(Stored::Application(Arc::new(application)));
+    draft.put(Object::Application(Arc::new(application)));
     Ok(())
 }
 
@@ -130,7 +129,7 @@ pub(crate) fn edit(draft: &mut Draft<'_>, command: &Command) -> Result<(), Rejec
     if !group.is_keep() {
         read_group(draft, state, &record);
     }
-    draft.put(Stored::Application(Arc::new(record)));
+    draft.put(Object::Application(Arc::new(record)));
     Ok(())
 }
 
@@ -161,7 +160,7 @@ pub(crate) fn assign(
     let changed =
         Application { roles: Arc::new(granted), inert_roles: Arc::default(), ..(**record).clone() };
     read_group(draft, state, &changed);
-    draft.put(Stored::Application(Arc::new(changed)));
+    draft.put(Object::Application(Arc::new(changed)));
     Ok(())
 }
 
@@ -178,8 +177,8 @@ pub(crate) fn warn_of_ineffective_groups(after: &State, changes: &[Delta]) -> Ve
 
     let mut warnings = Vec::new();
     for change in changes {
-        let Some(Stored::Application(new)) = &change.after else { continue };
-        let is_as_before = matches!(&change.before, Some(Stored::Application(old))
+        let Some(Object::Application(new)) = &change.after else { continue };
+        let is_as_before = matches!(&change.before, Some(Object::Application(old))
             if old.group == new.group && old.roles == new.roles);
 
         if let Some(group) = new.group.as_ref().filter(|_| !is_as_before)
@@ -199,11 +198,11 @@ pub(crate) fn warn_of_ineffective_groups(after: &State, changes: &[Delta]) -> Ve
 pub(crate) fn warn_of_no_access(after: &State, changes: &[Delta]) -> Vec<Arc<str>> {
     let mut warnings = Vec::new();
     for change in changes {
-        let Some(Stored::Application(new)) = &change.after else { continue };
+        let Some(Object::Application(new)) = &change.after else { continue };
         let Some(org) = after.orgs.get(&new.org) else { continue };
 
         let had_none =
-            matches!(&change.before, Some(Stored::Application(old)) if has_no_access(old));
+            matches!(&change.before, Some(Object::Application(old)) if has_no_access(old));
         let is_directory = org.attachments.directory(&new.org, &new.id).is_some();
         if has_no_access(new) && !had_none && !is_directory {
             let warning = format!(
@@ -246,7 +245,7 @@ fn put_key(
         }
     };
 
-    draft.put(Stored::Credential(Arc::new(Credential {
+    draft.put(Object::Credential(Arc::new(Credential {
         id: key.id.clone(),
         label: application.name.clone(),
         kind: CredentialKind::Application {
@@ -318,7 +317,7 @@ fn expire_key_by(draft: &mut Draft<'_>, key: &Credential, deadline: Tick) {
     }
 
     let bounds = Bounds { not_after: Some(end), ..key.bounds };
-    draft.put(Stored::Credential(Arc::new(Credential { bounds, ..key.clone() })));
+    draft.put(Object::Credential(Arc::new(Credential { bounds, ..key.clone() })));
 }
 
 /// Removes an application. Its keys are revoked, and its id is never used again.

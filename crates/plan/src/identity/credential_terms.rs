@@ -9,10 +9,9 @@ use bailiwick_model::credential::{CertificateName, Principal};
 use bailiwick_model::ids::{CredentialId, OrgCode, Tick};
 use bailiwick_model::moment::moment;
 use bailiwick_model::name::Name;
-use bailiwick_model::object::{CredentialKind, Secret};
+use bailiwick_model::object::{CredentialKind, Object, Secret};
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::state::State;
-use bailiwick_model::stored::Stored;
 
 use crate::draft::Draft;
 
@@ -35,7 +34,7 @@ pub(crate) fn set_expiry(draft: &mut Draft<'_>, until: Tick) -> Result<(), Rejec
 
     for change in draft.take_changes() {
         let Some(mut object) = change.after else { continue };
-        if let (None, Stored::Credential(credential)) = (&change.before, &mut object) {
+        if let (None, Object::Credential(credential)) = (&change.before, &mut object) {
             Arc::make_mut(credential).bounds.not_after = Some(until);
         }
         draft.put(object);
@@ -64,7 +63,7 @@ pub(crate) fn check_not_reserved(state: &State, org: &OrgCode) -> Result<(), Rej
 pub(crate) fn check_bindings(draft: &Draft<'_>, actor: &Actor) -> Result<(), Rejection> {
     let mut created = draft.changes().iter().filter(|change| change.before.is_none());
     let name = created.find_map(|change| match &change.after {
-        Some(Stored::Credential(new)) => CertificateName::bound_by(&new.label, &new.secret),
+        Some(Object::Credential(new)) => CertificateName::bound_by(&new.label, &new.secret),
         _ => None,
     });
     let Some(name) = name.filter(|_| !draft.state.replays_version_1()) else { return Ok(()) };

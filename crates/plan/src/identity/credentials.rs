@@ -16,7 +16,6 @@ use bailiwick_model::object::*;
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::{Bounds, Place};
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::stored::{Delta, Grants, Stored};
 
 use super::{credential_terms, follower_keys, sign_ins};
 use crate::draft::Draft;
@@ -87,7 +86,7 @@ pub(crate) fn put(
         meta: draft.new_meta(),
         bounds,
     };
-    draft.put(Stored::Credential(Arc::new(credential)));
+    draft.put(Object::Credential(Arc::new(credential)));
     Ok(())
 }
 
@@ -137,7 +136,7 @@ pub(crate) fn revoke(
 
 /// Marks a credential as revoked, without any check or further effect.
 pub(crate) fn put_revoked(draft: &mut Draft<'_>, credential: &Credential) {
-    draft.put(Stored::Credential(Arc::new(Credential { revoked: true, ..credential.clone() })));
+    draft.put(Object::Credential(Arc::new(Credential { revoked: true, ..credential.clone() })));
 }
 
 /// Warns if an application loses its last key, but can still authenticate with tokens.
@@ -166,10 +165,10 @@ pub(crate) fn revoke_outdated_invitations(draft: &mut Draft<'_>) {
     for change in draft.changes() {
         match (&change.before, &change.after) {
             // A higher rank sorts first.
-            (Some(Stored::User(old)), Some(Stored::User(new))) if new.user_type < old.user_type => {
+            (Some(Object::User(old)), Some(Object::User(new))) if new.user_type < old.user_type => {
                 more_trusted.extend(change.id())
             }
-            (_, Some(Stored::Settings(new))) if new.approval_required => {
+            (_, Some(Object::Settings(new))) if new.approval_required => {
                 let Some(org) = state.orgs.get(&new.org).filter(|org| !org.approval_required())
                 else {
                     continue;
@@ -359,11 +358,11 @@ impl IssuerRank {
 /// Whether a change removes, suspends or demotes a user, or revokes a credential.
 fn withdraws_trust(change: &Delta) -> bool {
     match (&change.before, &change.after) {
-        (Some(Stored::User(old)), Some(Stored::User(new))) => {
+        (Some(Object::User(old)), Some(Object::User(new))) => {
             (old.active && !new.active) || new.user_type > old.user_type
         }
-        (Some(Stored::User(_)), None) => true,
-        (Some(Stored::Credential(old)), Some(Stored::Credential(new))) => {
+        (Some(Object::User(_)), None) => true,
+        (Some(Object::Credential(old)), Some(Object::Credential(new))) => {
             new.revoked && !old.revoked
         }
         _other => false,
@@ -472,7 +471,7 @@ fn is_issued_by(
 /// Whether a change gives a user another permission set, user group, role or placed membership.
 fn adds_assignment(change: &Delta) -> bool {
     match (&change.before, &change.after) {
-        (Some(Stored::User(old)), Some(Stored::User(new))) => {
+        (Some(Object::User(old)), Some(Object::User(new))) => {
             let old = old.more();
             let new = new.more();
             has_new_key(&old.sets, &new.sets, |grant| &grant.set)
@@ -491,8 +490,8 @@ fn has_new_key<T, K: Ord>(old: &[T], new: &[T], key: impl Fn(&T) -> &K) -> bool 
 }
 
 /// The groups and places of the placed memberships in a stored object.
-fn placed_groups(object: Option<&Stored>) -> BTreeSet<(&UserGroupId, &Place)> {
-    match object.map(Stored::attached_grants) {
+fn placed_groups(object: Option<&Object>) -> BTreeSet<(&UserGroupId, &Place)> {
+    match object.map(Object::attached_grants) {
         Some(Grants::PlacedMemberships(_, all)) => {
             all.iter().map(|membership| (&membership.group, &membership.place)).collect()
         }

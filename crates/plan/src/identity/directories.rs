@@ -10,11 +10,12 @@ use bailiwick_model::ids::{ObjectId, OrgCode};
 use bailiwick_model::limits::{PLACES_MAX, USER_NAME_CHARS_MAX};
 use bailiwick_model::name::{abbreviate, check_text, is_visible};
 use bailiwick_model::not_found;
-use bailiwick_model::object::{Audience, User};
+use bailiwick_model::object::{
+    Attachment, AttachmentKind, AttachmentValue, Audience, Delta, Object, User,
+};
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::Place;
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::stored::{Attachment, AttachmentKind, AttachmentValue, Delta, Stored};
 
 use super::applications;
 use crate::draft::Draft;
@@ -32,7 +33,7 @@ pub(crate) fn complete_link(state: &State, org: &OrgCode, target: &ObjectId, lin
             external_id: link.external_id.take().or_else(|| current.external_id.clone()),
             ..current.clone()
         };
-    } else if let Some(Stored::User(user)) = state.get(target) {
+    } else if let Some(Object::User(user)) = state.get(target) {
         *link = Link {
             user_name: link.user_name.take().or_else(|| user.more().email.clone()),
             external_id: link.external_id.take(),
@@ -68,7 +69,7 @@ pub(crate) fn track_suspensions(draft: &mut Draft<'_>, requested: Vec<ObjectId>)
 /// The user whom a change suspends or resumes, and whether they are suspended after it.
 fn changed_suspension(change: &Delta) -> Option<(ObjectId, bool)> {
     match (&change.before, &change.after) {
-        (Some(Stored::User(old)), Some(object @ Stored::User(new))) if old.active != new.active => {
+        (Some(Object::User(old)), Some(object @ Object::User(new))) if old.active != new.active => {
             Some((object.id(), !new.active))
         }
         _other => None,
@@ -118,11 +119,11 @@ pub(crate) fn validate_link(
     }
 
     let audience = match org.after.get(target) {
-        Some(Stored::User(user)) => {
+        Some(Object::User(user)) => {
             validate_user_link(org.new, &user, link)?;
             user.audience()
         }
-        Some(Stored::UserGroup(group)) => {
+        Some(Object::UserGroup(group)) => {
             let external_id = link.external_id.clone();
             if *link != (Link { external_id, ..Link::new(link.directory.clone()) }) {
                 return Err(invalid(format!("`{target}` cannot have a user name: omit it")));
@@ -179,7 +180,7 @@ pub(crate) fn check(
     let attachments = &org.new.attachments;
     for change in changes {
         match &change.after {
-            Some(object @ Stored::User(user)) => {
+            Some(object @ Object::User(user)) => {
                 attachments.link(&object.id()).map_or(Ok(()), |link| check_active(user, link))?;
             }
             Some(_) => {}
@@ -187,7 +188,7 @@ pub(crate) fn check(
         }
     }
 
-    let is_application = |change: &Delta| matches!(change.after, Some(Stored::Application(_)));
+    let is_application = |change: &Delta| matches!(change.after, Some(Object::Application(_)));
     if removed_places.is_empty() && !changes.iter().any(is_application) {
         return Ok(());
     }

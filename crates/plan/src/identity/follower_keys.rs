@@ -6,9 +6,8 @@ use std::sync::Arc;
 
 use bailiwick_model::follower::{FollowerKey, REVOKES_FOLLOWER};
 use bailiwick_model::ids::{CredentialId, ObjectId};
-use bailiwick_model::object::Credential;
+use bailiwick_model::object::{AttachmentKind, AttachmentValue, Credential, Delta, Object};
 use bailiwick_model::outcome::Rejection;
-use bailiwick_model::stored::{AttachmentKind, AttachmentValue, Delta, Stored};
 
 use super::credentials::put_revoked;
 use super::followers::invalid;
@@ -105,7 +104,7 @@ fn check_follower(org: Transition<'_>, id: &CredentialId) -> Result<(), Rejectio
     Ok(())
 }
 
-fn key_in(object: Option<&Stored>) -> Option<&FollowerKey> {
+fn key_in(object: Option<&Object>) -> Option<&FollowerKey> {
     match &object?.attachment()?.value {
         AttachmentValue::FollowerKey(key) => Some(key),
         _other => None,

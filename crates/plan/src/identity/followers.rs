@@ -10,10 +10,11 @@ use bailiwick_model::ids::{CredentialId, ObjectId};
 use bailiwick_model::limits::{
     FOLLOWER_OFFLINE_MS_MAX, FOLLOWER_OFFLINE_MS_MIN, FOLLOWER_POINTS_MAX, FOLLOWERS_MAX,
 };
-use bailiwick_model::object::{CredentialKind, Secret};
+use bailiwick_model::object::{
+    AttachmentKind, AttachmentValue, CredentialKind, Delta, Object, Secret,
+};
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::Place;
-use bailiwick_model::stored::{AttachmentKind, AttachmentValue, Delta, Stored};
 
 use super::follower_keys;
 use crate::invariants::Transition;
@@ -59,7 +60,7 @@ pub(crate) fn check(
 
 /// The credential that a change creates, if it could be a follower's key.
 fn created_key(change: &Delta) -> Option<&CredentialId> {
-    let (None, Some(Stored::Credential(new))) = (&change.before, &change.after) else {
+    let (None, Some(Object::Credential(new))) = (&change.before, &change.after) else {
         return None;
     };
     let is_key = matches!(

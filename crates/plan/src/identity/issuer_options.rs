@@ -8,10 +8,9 @@ use bailiwick_model::ids::{IssuerId, ObjectId, OrgCode};
 use bailiwick_model::issuer::*;
 use bailiwick_model::limits::{ISSUER_LIST_MAX, TEXT_CHARS_MAX};
 use bailiwick_model::not_found;
-use bailiwick_model::object::Meta;
+use bailiwick_model::object::{Attachment, AttachmentKind, AttachmentValue, Delta, Meta, Object};
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::stored::{Attachment, AttachmentKind, AttachmentValue, Delta, Stored};
 
 use super::issuers::is_text;
 use crate::draft::Draft;
@@ -51,7 +50,7 @@ pub(crate) fn edit(
 pub(crate) fn follow_issuers(draft: &mut Draft<'_>) {
     let state = draft.state;
     let settings = draft.changes().iter().find_map(|change| match &change.after {
-        Some(Stored::Settings(settings)) => Some(settings.clone()),
+        Some(Object::Settings(settings)) => Some(settings.clone()),
         _other => None,
     });
     let Some(settings) = settings else { return };
@@ -86,7 +85,7 @@ pub(crate) fn validate(org: &OrgState, all: &OptionsByIssuer) -> Result<(), Reje
 /// Warns of the effects that the options have on the issuers that a plan changes.
 pub(crate) fn warnings(before: &State, after: &State, changes: &[Delta]) -> Vec<Arc<str>> {
     let is_about_issuers = |change: &&Delta| {
-        matches!(change.after, Some(Stored::Settings(_)))
+        matches!(change.after, Some(Object::Settings(_)))
             || matches!(change.attachment_key(), Some((AttachmentKind::IssuerOptions, _)))
     };
     let orgs: BTreeSet<&OrgCode> =
@@ -152,8 +151,8 @@ fn id(org: &OrgCode) -> ObjectId {
 }
 
 /// The options that a stored object holds. Any other object holds none.
-pub(crate) fn stored_options(object: Option<&Stored>) -> OptionsByIssuer {
-    match object.and_then(Stored::attachment) {
+pub(crate) fn stored_options(object: Option<&Object>) -> OptionsByIssuer {
+    match object.and_then(Object::attachment) {
         Some(Attachment { value: AttachmentValue::IssuerOptions(all), .. }) => all.clone(),
         _other => OptionsByIssuer::new(),
     }

@@ -10,7 +10,6 @@ use bailiwick_model::not_found;
 use bailiwick_model::object::*;
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::state::State;
-use bailiwick_model::stored::{Delta, Stored};
 
 use super::issuer_options;
 use crate::draft::Draft;
@@ -26,7 +25,7 @@ pub(crate) fn put(draft: &mut Draft<'_>, org: &OrgCode, issuer: &Issuer) -> Resu
         Ok(index) => settings.issuers.splice(index..=index, [stored]).for_each(drop),
         Err(index) => settings.issuers.insert(index, stored),
     }
-    draft.put(Stored::Settings(Arc::new(settings)));
+    draft.put(Object::Settings(Arc::new(settings)));
 
     let state = draft.state;
     issuer_options::initialise(draft, org_of(state, org)?, issuer);
@@ -40,7 +39,7 @@ pub(crate) fn remove(draft: &mut Draft<'_>, org: &OrgCode, id: &IssuerId) -> Res
         return Err(not_found::issuer(id));
     }
     settings.issuers.retain(|other| other.id != *id);
-    draft.put(Stored::Settings(Arc::new(settings)));
+    draft.put(Object::Settings(Arc::new(settings)));
     Ok(())
 }
 
@@ -216,9 +215,9 @@ pub(crate) fn warnings(changes: &[Delta]) -> Vec<Arc<str>> {
     warnings.into_iter().map(Arc::from).collect()
 }
 
-fn issuers_in(object: Option<&Stored>) -> &[Issuer] {
+fn issuers_in(object: Option<&Object>) -> &[Issuer] {
     match object {
-        Some(Stored::Settings(settings)) => &settings.issuers,
+        Some(Object::Settings(settings)) => &settings.issuers,
         Some(_) | None => &[],
     }
 }

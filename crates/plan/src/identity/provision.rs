@@ -13,11 +13,12 @@ use bailiwick_model::ids::{ApplicationId, ObjectId, OrgCode, Tick, UserGroupId, 
 use bailiwick_model::limits::MEMBERS_MAX;
 use bailiwick_model::name::{Name, fold};
 use bailiwick_model::not_found;
-use bailiwick_model::object::{Audience, Membership, User, UserGroup, UserMore, UserType};
+use bailiwick_model::object::{
+    AttachmentKind, Audience, Membership, Object, User, UserGroup, UserMore, UserType,
+};
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::Bounds;
 use bailiwick_model::state::{EMAIL, OrgState};
-use bailiwick_model::stored::{AttachmentKind, Stored};
 
 use super::directories::put_link;
 use crate::draft::Draft;
@@ -58,7 +59,7 @@ pub(crate) fn plan(
             let current = directory.group(id)?;
             if let Some(group) = group {
                 let renamed = UserGroup { name: group.name.clone(), ..current.clone() };
-                draft.put(Stored::UserGroup(Arc::new(renamed)));
+                draft.put(Object::UserGroup(Arc::new(renamed)));
                 directory.link_group(draft, id, group);
             }
             directory.change_members(draft, id, add, remove)
@@ -168,7 +169,7 @@ impl<'a> Provisioner<'a> {
         let user = User { name: name_of(attributes)?, active: link.is_active(), ..user.clone() }
             .with_more(more);
 
-        let object = Stored::User(Arc::new(user));
+        let object = Object::User(Arc::new(user));
         let target = object.id();
         draft.put(object);
         put_link(draft, self.code, target, link);
@@ -186,7 +187,7 @@ impl<'a> Provisioner<'a> {
             && !can_administer(draft.state, self.org, user)
         {
             let user = user.clone().with_more(UserMore { email: None, ..user.more().clone() });
-            draft.put(Stored::User(Arc::new(user)));
+            draft.put(Object::User(Arc::new(user)));
         }
     }
 

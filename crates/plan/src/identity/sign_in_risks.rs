@@ -6,8 +6,7 @@ use std::sync::Arc;
 
 use bailiwick_model::ids::{ObjectId, UserGroupId};
 use bailiwick_model::issuer::Issuer;
-use bailiwick_model::object::{User, UserType};
-use bailiwick_model::stored::{Delta, Stored};
+use bailiwick_model::object::{Delta, Object, User, UserType};
 
 use crate::invariants::Transition;
 use crate::objects::list_items;
@@ -23,8 +22,8 @@ pub(crate) fn warnings(org: Transition<'_>, changes: &[Delta]) -> Vec<Arc<str>> 
 
 /// Only the audit log says whose identifiers an owner has edited.
 fn warn_of_demoted_owner(change: &Delta) -> Option<String> {
-    let Some(Stored::User(before)) = &change.before else { return None };
-    let Some(Stored::User(after)) = &change.after else { return None };
+    let Some(Object::User(before)) = &change.before else { return None };
+    let Some(Object::User(after)) = &change.after else { return None };
     if before.user_type != UserType::Owner || after.user_type == UserType::Owner {
         return None;
     }

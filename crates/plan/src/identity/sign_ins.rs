@@ -7,13 +7,14 @@ use bailiwick_model::ids::{CredentialId, ObjectId, OrgCode, Tick};
 use bailiwick_model::limits::{LEEWAY_S_MAX, SIGN_IN_MS_MAX, SIGN_INS_OF_USER_MAX};
 use bailiwick_model::name::Name;
 use bailiwick_model::not_found;
-use bailiwick_model::object::{Credential, CredentialKind, Secret};
+use bailiwick_model::object::{
+    AttachmentKind, AttachmentValue, Credential, CredentialKind, Delta, Object, Secret,
+};
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::Bounds;
 use bailiwick_model::provider_session::{ProviderSession, ProviderSessions, SessionId};
 use bailiwick_model::sign_in::*;
 use bailiwick_model::state::State;
-use bailiwick_model::stored::{AttachmentKind, AttachmentValue, Delta, Stored};
 
 use super::credentials;
 use crate::draft::Draft;
@@ -221,7 +222,7 @@ fn accept_token(
 }
 
 fn put_credential(draft: &mut Draft<'_>, credential: Credential) {
-    draft.put(Stored::Credential(Arc::new(credential)));
+    draft.put(Object::Credential(Arc::new(credential)));
 }
 
 fn put_record(draft: &mut Draft<'_>, org: &OrgCode, id: CredentialId, record: SignInRecord) {
@@ -283,7 +284,7 @@ pub(crate) fn check_no_own_credential(draft: &Draft<'_>, actor: &Actor) -> Resul
     let Some(own) = sign_in_of_actor(draft.state, actor) else { return Ok(()) };
     let holder = own.kind.holder();
     let is_for_holder = |change: &Delta| match (&change.before, &change.after) {
-        (None, Some(Stored::Credential(new))) => new.kind.holder() == holder,
+        (None, Some(Object::Credential(new))) => new.kind.holder() == holder,
         _other => false,
     };
     if !draft.changes().iter().any(is_for_holder) {

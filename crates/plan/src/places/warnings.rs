@@ -7,11 +7,10 @@ use bailiwick_decide::authority::visibility::{Viewer, visible};
 use bailiwick_model::command::Actor;
 use bailiwick_model::condition::fixed_offset_advice;
 use bailiwick_model::ids::ObjectId;
-use bailiwick_model::object::{User, UserType};
+use bailiwick_model::object::{Delta, Object, User, UserType};
 use bailiwick_model::place::Place;
 use bailiwick_model::report::wording::counted;
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::stored::{Delta, Stored};
 
 use crate::invariants::Transition;
 use crate::objects::{list_items, list_names};
@@ -21,7 +20,7 @@ use crate::staff::exclusions::moved_places;
 pub(crate) fn of_fixed_time_zones(org: Transition<'_>, changes: &[Delta]) -> Vec<Arc<str>> {
     let mut by_zone: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
     for change in changes {
-        let Some(Stored::Store(store)) = &change.after else { continue };
+        let Some(Object::Store(store)) = &change.after else { continue };
         let code = store.code.as_str();
         if let Some(zone) = org.new.time_zone(code).filter(|it| org.old.time_zone(code) != Some(it))
         {

@@ -7,10 +7,9 @@ use std::sync::Arc;
 use bailiwick_model::command::{ConceptRow, Field, ZoneRow};
 use bailiwick_model::ids::{ConceptCode, ObjectId, ZoneCode};
 use bailiwick_model::name::Name;
-use bailiwick_model::object::{Concept, Meta, Zone};
+use bailiwick_model::object::{Concept, Meta, Object, Zone};
 use bailiwick_model::outcome::RejectionCode;
 use bailiwick_model::state::OrgState;
-use bailiwick_model::stored::Stored;
 
 use super::RowKind;
 
@@ -30,7 +29,7 @@ pub(crate) trait TreeRow: Clone + PartialEq {
     fn present_name<'a>(&self, org: &'a OrgState) -> Option<&'a Name>;
 
     /// The place after the row.
-    fn applied(&self, org: &OrgState, name: Name, meta: Meta) -> Stored;
+    fn applied(&self, org: &OrgState, name: Name, meta: Meta) -> Object;
 }
 
 macro_rules! tree_row {
@@ -60,7 +59,7 @@ macro_rules! tree_row {
                 org.$map.get(&self.code).map(|it| &it.name)
             }
 
-            fn applied(&self, org: &OrgState, name: Name, meta: Meta) -> Stored {
+            fn applied(&self, org: &OrgState, name: Name, meta: Meta) -> Object {
                 let present = org.$map.get(&self.code);
                 let suspended = present.is_some_and(|it| it.suspended);
                 let mut parent = present.and_then(|it| it.parent.clone());
@@ -68,7 +67,7 @@ macro_rules! tree_row {
 
                 let org = org.org.org.clone();
                 let code = self.code.clone();
-                Stored::$kind(Arc::new($kind { org, code, name, parent, meta, suspended }))
+                Object::$kind(Arc::new($kind { org, code, name, parent, meta, suspended }))
             }
         }
     };

@@ -9,10 +9,10 @@ use bailiwick_decide::authority::rights::is_administrative;
 use bailiwick_model::bundles::grants_of_set;
 use bailiwick_model::group_sets::group_of_sets;
 use bailiwick_model::ids::UserGroupId;
+use bailiwick_model::object::{Delta, Object};
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::platform::Platform;
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::stored::{Delta, Stored};
 use bailiwick_model::temporary_places::has_time_left;
 
 use super::{may_assign, placed_memberships};
@@ -23,7 +23,7 @@ pub(crate) fn check(org: Transition<'_>, changes: &[Delta]) -> Result<(), Reject
     let mut groups = BTreeSet::new();
     for object in changes.iter().filter_map(|change| change.after.as_ref()) {
         groups.extend(group_of_sets(object));
-        if let Stored::Set(set) = object {
+        if let Object::Set(set) = object {
             groups.extend(org.new.attachments.groups_with_set(set.id.as_str()).cloned());
         }
     }

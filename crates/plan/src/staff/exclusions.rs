@@ -11,10 +11,10 @@ use bailiwick_model::exclusion::{Bypass, BypassSearch, Conflict, Exclusions, Ext
 use bailiwick_model::group_sets::group_of_sets;
 use bailiwick_model::ids::{ObjectId, Tick, UserGroupId, UserId};
 use bailiwick_model::limits::{EXCLUSION_MEMBERS_MAX, EXCLUSIONS_MAX};
+use bailiwick_model::object::{AttachmentKind, AttachmentValue, Delta, Grants, Object};
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::Place;
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::stored::{AttachmentKind, AttachmentValue, Delta, Grants, Stored};
 
 use crate::draft::Draft;
 use crate::invariants::Transition;
@@ -317,15 +317,15 @@ fn affected_subjects(org: &OrgState, changes: &[Delta]) -> BTreeSet<ObjectId> {
     let mut applications = BTreeSet::new();
     for change in changes {
         match (&change.before, &change.after) {
-            (_, Some(Stored::User(user))) => _ = users.insert(user.id.clone()),
-            (_, Some(Stored::Application(it))) => _ = applications.insert(it.id.clone()),
-            (Some(Stored::UserGroup(old)), Some(Stored::UserGroup(new)))
+            (_, Some(Object::User(user))) => _ = users.insert(user.id.clone()),
+            (_, Some(Object::Application(it))) => _ = applications.insert(it.id.clone()),
+            (Some(Object::UserGroup(old)), Some(Object::UserGroup(new)))
                 if old.controls != new.controls =>
             {
                 groups.insert(new.id.clone());
             }
-            (Some(Stored::Rule(old)), Some(Stored::Rule(new))) if changes_only_tests(old, new) => {}
-            (_, Some(Stored::Rule(rule))) => _ = groups.insert(rule.terms.group.clone()),
+            (Some(Object::Rule(old)), Some(Object::Rule(new))) if changes_only_tests(old, new) => {}
+            (_, Some(Object::Rule(rule))) => _ = groups.insert(rule.terms.group.clone()),
             (_, Some(object)) | (Some(object), None) => {
                 groups.extend(group_of_sets(object));
                 if let Grants::TemporaryPlaces(user, _) | Grants::PlacedMemberships(user, _) =
@@ -353,20 +353,20 @@ fn possible_bypassers(org: &OrgState, changes: &[Delta]) -> BTreeSet<ObjectId> {
     let mut groups: BTreeSet<UserGroupId> = BTreeSet::new();
     for change in changes {
         match (&change.before, &change.after) {
-            (Some(Stored::Set(old)), Some(Stored::Set(new))) if old.grants != new.grants => {
+            (Some(Object::Set(old)), Some(Object::Set(new))) if old.grants != new.grants => {
                 users.extend(org.set_holders(&new.id));
             }
-            (Some(Stored::Control(old)), Some(Stored::Control(new)))
+            (Some(Object::Control(old)), Some(Object::Control(new)))
                 if old.scopes != new.scopes =>
             {
                 groups.extend(org.control_groups.get(&new.id).into_iter().flatten().cloned());
             }
-            (Some(Stored::Role(old)), Some(Stored::Role(new))) if old.rights != new.rights => {
+            (Some(Object::Role(old)), Some(Object::Role(new))) if old.rights != new.rights => {
                 users.extend(org.role_users.get(&new.id).into_iter().flatten().cloned());
                 let holders = org.role_applications.get(&new.id).into_iter().flatten();
                 subjects.extend(holders.map(|id| ObjectId::Application(code.clone(), id.clone())));
             }
-            (_, Some(Stored::Rule(rule))) => {
+            (_, Some(Object::Rule(rule))) => {
                 groups.extend(groups_sharing_action(org, rule));
             }
             _other => {}
@@ -427,15 +427,15 @@ pub(crate) fn moved_places(changes: &[Delta]) -> Vec<Place> {
 
 fn moved_place(change: &Delta) -> Option<Place> {
     match (change.before.as_ref()?, change.after.as_ref()?) {
-        (Stored::Store(old), Stored::Store(new))
+        (Object::Store(old), Object::Store(new))
             if old.zone != new.zone || old.concept != new.concept =>
         {
             Some(Place::Store(new.code.clone()))
         }
-        (Stored::Zone(old), Stored::Zone(new)) if old.parent != new.parent => {
+        (Object::Zone(old), Object::Zone(new)) if old.parent != new.parent => {
             Some(Place::Zone(new.code.clone()))
         }
-        (Stored::Concept(old), Stored::Concept(new)) if old.parent != new.parent => {
+        (Object::Concept(old), Object::Concept(new)) if old.parent != new.parent => {
             Some(Place::Concept(new.code.clone()))
         }
         _unmoved => None,

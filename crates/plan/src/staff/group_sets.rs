@@ -10,11 +10,12 @@ use bailiwick_model::ids::{ObjectId, OrgCode, SetId, UserGroupId};
 use bailiwick_model::limits::{GROUP_SETS_MAX, MEMBER_PERMISSIONS_MAX, SETS_ASSIGNED_MAX};
 use bailiwick_model::memberships::EffectiveMembership;
 use bailiwick_model::not_found;
-use bailiwick_model::object::{Audience, SetGrant, User};
+use bailiwick_model::object::{
+    Attachment, AttachmentKind, AttachmentValue, Audience, Delta, Grants, Object, SetGrant, User,
+};
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::Place;
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::stored::{Attachment, AttachmentKind, AttachmentValue, Delta, Grants, Stored};
 
 use super::{sets, user_groups, users};
 use crate::draft::Draft;
@@ -53,7 +54,7 @@ pub(crate) fn stored(
     org: &OrgCode,
     group: &UserGroupId,
     mut sets: Vec<SetGrant>,
-) -> Option<Stored> {
+) -> Option<Object> {
     if sets.is_empty() {
         return None;
     }
@@ -190,8 +191,8 @@ pub(crate) fn check(org: Transition<'_>, changes: &[Delta]) -> Result<(), Reject
     let mut may_grow = false;
     for object in changes.iter().filter_map(|change| change.after.as_ref()) {
         may_grow |= match object {
-            Stored::User(user) => check_member(org, user)?,
-            Stored::Set(_) => true,
+            Object::User(user) => check_member(org, user)?,
+            Object::Set(_) => true,
             other => match other.attached_grants() {
                 Grants::PlacedMemberships(id, _) => {
                     org.new.users.get(id).map_or(Ok(false), |user| check_member(org, user))?

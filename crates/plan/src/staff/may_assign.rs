@@ -9,10 +9,9 @@ use bailiwick_model::ids::{ObjectId, OrgCode, UserGroupId};
 use bailiwick_model::limits::MAY_ASSIGN_MAX;
 use bailiwick_model::memberships::EditMayAssign;
 use bailiwick_model::not_found;
-use bailiwick_model::object::Audience;
+use bailiwick_model::object::{AttachmentKind, AttachmentValue, Audience, Delta};
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::state::OrgState;
-use bailiwick_model::stored::{AttachmentKind, AttachmentValue, Delta};
 
 use super::{administrative_groups, user_groups};
 use crate::draft::Draft;

@@ -9,12 +9,11 @@ use std::sync::Arc;
 use bailiwick_model::ids::{ObjectId, OrgCode, Tick, UserGroupId, UserId};
 use bailiwick_model::limits::PLACED_MEMBERSHIPS_MAX;
 use bailiwick_model::memberships::{PlaceMembers, PlacedMembership, PlacedMemberships, Placement};
-use bailiwick_model::object::User;
+use bailiwick_model::object::{Attachment, AttachmentKind, AttachmentValue, Delta, Object, User};
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::{Bounds, Place};
 use bailiwick_model::reach::Reach;
 use bailiwick_model::state::OrgState;
-use bailiwick_model::stored::{Attachment, AttachmentKind, AttachmentValue, Delta, Stored};
 use bailiwick_model::temporary_places::{has_time_left, lasts_for};
 
 pub(crate) use self::ending::{follow, repeat_removals, warnings};
@@ -67,7 +66,7 @@ pub(crate) fn entry(
     org: &OrgCode,
     user: &UserId,
     all: PlacedMemberships,
-) -> (ObjectId, Option<Stored>) {
+) -> (ObjectId, Option<Object>) {
     let target = ObjectId::User(org.clone(), user.clone());
     let id = AttachmentKind::PlacedMemberships.id(org, &target);
     if all.is_empty() {

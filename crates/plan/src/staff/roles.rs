@@ -13,7 +13,6 @@ use bailiwick_model::object::*;
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::platform::{Platform, PlatformRole, PrivilegeKind};
 use bailiwick_model::state::{OrgState, ROLE};
-use bailiwick_model::stored::Stored;
 
 use super::user_groups;
 use crate::draft::Draft;
@@ -154,7 +153,7 @@ pub(crate) fn assign_to_user(
     let more = record.more();
     let grants = assigned(draft, state, &more.roles, verb, roles)?;
     let user = record.with_more(UserMore { roles: grants, ..more.clone() });
-    draft.put(Stored::User(Arc::new(user)));
+    draft.put(Object::User(Arc::new(user)));
     Ok(())
 }
 
@@ -184,7 +183,7 @@ pub(crate) fn create(
         rights: Arc::new(sorted_unique(rights)),
         meta: draft.new_meta(),
     };
-    draft.put(Stored::Role(Arc::new(role)));
+    draft.put(Object::Role(Arc::new(role)));
     Ok(())
 }
 
@@ -218,7 +217,7 @@ pub(crate) fn edit(
         role.rights = Arc::new(sorted_unique(&all));
     }
 
-    draft.put(Stored::Role(Arc::new(role)));
+    draft.put(Object::Role(Arc::new(role)));
     Ok(())
 }
 
@@ -347,7 +346,7 @@ pub(crate) fn remove(
 
     let applications = state.role_applications.get(id).into_iter().flatten();
     for application in applications.filter_map(|id| state.applications.get(id)) {
-        draft.put(Stored::Application(Arc::new(Application {
+        draft.put(Object::Application(Arc::new(Application {
             roles: Arc::new(without_role(&application.roles, id)),
             inert_roles: Arc::default(),
             ..(**application).clone()
@@ -357,7 +356,7 @@ pub(crate) fn remove(
     let users = state.role_users.get(id).into_iter().flatten();
     for user in users.filter_map(|id| state.users.get(id)) {
         let more = UserMore { roles: without_role(&user.more().roles, id), ..user.more().clone() };
-        draft.put(Stored::User(Arc::new(user.with_more(more))));
+        draft.put(Object::User(Arc::new(user.with_more(more))));
     }
     Ok(())
 }

@@ -17,7 +17,6 @@ use bailiwick_model::permission::{Actions, ModuleGrant, Permission};
 use bailiwick_model::place::{Bounds, Place};
 use bailiwick_model::place_set::PlaceSet;
 use bailiwick_model::state::{OrgState, SET, State};
-use bailiwick_model::stored::Stored;
 
 use super::{group_sets, periods, user_groups, users};
 use crate::draft::Draft;
@@ -81,7 +80,7 @@ pub(crate) fn create(
         grants: Arc::new(merged(&base, grants)),
         meta: draft.new_meta(),
     };
-    draft.put(Stored::Set(Arc::new(set)));
+    draft.put(Object::Set(Arc::new(set)));
     Ok(())
 }
 
@@ -132,7 +131,7 @@ pub(crate) fn edit(
     set.name = name.unwrap_or(&set.name).clone();
     set.description = description.unwrap_or(&set.description).clone();
     set.grants = Arc::new(merged(&set.grants, grants));
-    draft.put(Stored::Set(Arc::new(set)));
+    draft.put(Object::Set(Arc::new(set)));
     Ok(())
 }
 
@@ -245,7 +244,7 @@ pub(crate) fn remove(
     for user in holders.filter_map(|user| state.users.get(user)) {
         let mut more = user.more().clone();
         more.sets.retain(|grant| grant.set != *id);
-        draft.put(Stored::User(Arc::new(user.with_more(more))));
+        draft.put(Object::User(Arc::new(user.with_more(more))));
     }
     Ok(())
 }
@@ -277,7 +276,7 @@ pub(crate) fn assign(
         warn_of_idle_request(draft, state, record, verb, sets);
     }
 
-    draft.put(Stored::User(Arc::new(record.with_more(more))));
+    draft.put(Object::User(Arc::new(record.with_more(more))));
     Ok(())
 }
 
@@ -292,7 +291,7 @@ pub(crate) fn add_within_reach(
     let holder = ObjectId::User(record.org.clone(), user.clone());
     let mut more = record.more().clone();
     more.sets = reassigned(draft, org, &holder, &more.sets, Verb::Add, sets)?;
-    draft.put(Stored::User(Arc::new(record.with_more(more))));
+    draft.put(Object::User(Arc::new(record.with_more(more))));
     Ok(())
 }
 

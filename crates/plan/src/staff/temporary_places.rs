@@ -7,11 +7,10 @@ use bailiwick_model::codec::IdKind;
 use bailiwick_model::command::{PutMode, UserRow};
 use bailiwick_model::ids::{ObjectId, OrgCode, Tick, UserId};
 use bailiwick_model::limits::PLACES_REWRITTEN_MAX;
-use bailiwick_model::object::{User, UserType};
+use bailiwick_model::object::{AttachmentKind, Delta, Object, User, UserType};
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::Place;
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::stored::{AttachmentKind, Delta, Stored};
 use bailiwick_model::temporary_places::{
     TemporaryPlace, attachment_id, permanent, settled, stored_places, to_stored, user_of,
 };
@@ -64,7 +63,7 @@ pub(crate) fn follow(draft: &mut Draft<'_>) -> Result<(), Rejection> {
     if affected.is_empty() {
         return Ok(());
     }
-    let planned: BTreeMap<ObjectId, Option<&Stored>> =
+    let planned: BTreeMap<ObjectId, Option<&Object>> =
         draft.changes().iter().filter_map(|it| Some((it.id()?, it.after.as_ref()))).collect();
 
     let mut results = BTreeMap::new();
@@ -77,7 +76,7 @@ pub(crate) fn follow(draft: &mut Draft<'_>) -> Result<(), Rejection> {
         // Take the user and their temporary places from the plan, or else from the state.
         let old = org.users.get(&id);
         let user = match (planned.get(&user_id), old) {
-            (Some(Some(Stored::User(user))), _) | (None, Some(user)) => user,
+            (Some(Some(Object::User(user))), _) | (None, Some(user)) => user,
             _removed => continue,
         };
         let had = org.temporary_places(&id);
@@ -104,7 +103,7 @@ pub(crate) fn follow(draft: &mut Draft<'_>) -> Result<(), Rejection> {
 
         let (user, temporary) = settled(user, &temporary, state.clock);
         results.insert(stored_id, to_stored(&user, temporary, draft.new_meta()));
-        results.insert(user_id, Some(Stored::User(Arc::new(user))));
+        results.insert(user_id, Some(Object::User(Arc::new(user))));
     }
 
     draft.rewrite(results);
@@ -169,7 +168,7 @@ fn affected_users(
     for object in changes.iter().filter_map(|it| it.after.as_ref().or(it.before.as_ref())) {
         let Some(org) = object.org().and_then(|code| state.orgs.get(code)) else { continue };
         let user = match object {
-            Stored::User(user) if !org.temporary_places(&user.id).is_empty() => {
+            Object::User(user) if !org.temporary_places(&user.id).is_empty() => {
                 Some(user.id.clone())
             }
             other => user_of(other),

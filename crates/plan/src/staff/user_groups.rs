@@ -16,7 +16,6 @@ use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::{Bounds, Place};
 use bailiwick_model::scopes::{of_control, tighter};
 use bailiwick_model::state::{OrgState, State, USER_GROUP};
-use bailiwick_model::stored::Stored;
 
 use super::{may_assign, periods, placed_memberships, users};
 use crate::access::{controls, rules};
@@ -56,7 +55,7 @@ pub(crate) fn create(
         meta: draft.new_meta(),
     };
     let id = group.id.clone();
-    draft.put(Stored::UserGroup(Arc::new(group)));
+    draft.put(Object::UserGroup(Arc::new(group)));
     Ok(id)
 }
 
@@ -71,7 +70,7 @@ pub(crate) fn edit(
     let mut group = (**find(state, reference)?).clone();
     group.name = name.unwrap_or(&group.name).clone();
     group.description = description.unwrap_or(&group.description).clone();
-    draft.put(Stored::UserGroup(Arc::new(group)));
+    draft.put(Object::UserGroup(Arc::new(group)));
     Ok(())
 }
 
@@ -118,7 +117,7 @@ pub(crate) fn assign_controls(
     }
 
     let controls = Arc::new(grants.into_values().collect());
-    draft.put(Stored::UserGroup(Arc::new(UserGroup { controls, ..(**group).clone() })));
+    draft.put(Object::UserGroup(Arc::new(UserGroup { controls, ..(**group).clone() })));
     Ok(())
 }
 
@@ -426,13 +425,13 @@ pub(crate) fn join(draft: &mut Draft<'_>, user: &User, group: &UserGroupId, boun
     more.groups.retain(|membership| membership.group != *group);
     more.groups.push(Membership { group: group.clone(), bounds });
     more.groups.sort();
-    draft.put(Stored::User(Arc::new(user.with_more(more))));
+    draft.put(Object::User(Arc::new(user.with_more(more))));
 }
 
 pub(crate) fn remove_member(draft: &mut Draft<'_>, user: &User, group: &UserGroupId) {
     let mut more = user.more().clone();
     more.groups.retain(|membership| membership.group != *group);
-    draft.put(Stored::User(Arc::new(user.with_more(more))));
+    draft.put(Object::User(Arc::new(user.with_more(more))));
 }
 
 /// Removes a group. A group in use needs `force`, which also removes its memberships, its rules and

@@ -15,7 +15,6 @@ use bailiwick_model::object::*;
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::{Bounds, Place};
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::stored::{Delta, Stored};
 
 use super::temporary_places;
 use crate::draft::Draft;
@@ -57,7 +56,7 @@ pub(crate) fn put(
             meta: draft.new_meta(),
             more: None,
         };
-        draft.put(Stored::User(Arc::new(blank.with_more(more))));
+        draft.put(Object::User(Arc::new(blank.with_more(more))));
     }
 
     temporary_places::apply_rows(draft, state, mode, rows);
@@ -128,7 +127,7 @@ pub(crate) fn warn_of_recreation(
 
     let mut removed = Vec::new();
     for change in changes {
-        let (Some(Stored::User(user)), None) = (&change.before, &change.after) else { continue };
+        let (Some(Object::User(user)), None) = (&change.before, &change.after) else { continue };
         let id = ObjectId::User(user.org.clone(), user.id.clone());
         let has_external_id = state.orgs.get(&user.org)?.attachments.external_id(&id).is_some();
         if user.more().email.is_some() || has_external_id {
@@ -401,7 +400,7 @@ pub(crate) fn edit_settings(
     settings.least_privilege_registration =
         least_privilege_registration.unwrap_or(settings.least_privilege_registration);
     settings.approval_required = approval_required.unwrap_or(settings.approval_required);
-    draft.put(Stored::Settings(Arc::new(settings)));
+    draft.put(Object::Settings(Arc::new(settings)));
     Ok(())
 }
 
@@ -491,5 +490,5 @@ pub(crate) fn redeem(
 }
 
 fn revoke(draft: &mut Draft<'_>, credential: &Credential) {
-    draft.put(Stored::Credential(Arc::new(Credential { revoked: true, ..credential.clone() })));
+    draft.put(Object::Credential(Arc::new(Credential { revoked: true, ..credential.clone() })));
 }

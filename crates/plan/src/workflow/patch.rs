@@ -21,11 +21,12 @@ use bailiwick_model::labels::{difference, edited};
 use bailiwick_model::limits::PROPOSAL_PLACES_MAX;
 use bailiwick_model::local_limits::written_changes;
 use bailiwick_model::mutation::{Edit, Mutation};
-use bailiwick_model::object::{Meta, Proposal, Settings};
+use bailiwick_model::object::{
+    Attachment, AttachmentKind, Delta, Meta, Object, Proposal, Settings,
+};
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::Place;
 use bailiwick_model::state::State;
-use bailiwick_model::stored::{Attachment, AttachmentKind, Delta, Stored};
 use bailiwick_model::temporary_places::{self, without_temporary};
 
 use super::deferred::Pending;
@@ -153,7 +154,7 @@ fn merge_changes(
     let mut conflicts = Vec::new();
     for mut replanned in draft.take_changes() {
         let Some(id) = replanned.id() else { continue };
-        if let Some(Stored::Rule(stored)) = &mut replanned.before
+        if let Some(Object::Rule(stored)) = &mut replanned.before
             && let Some(org) = draft.state.orgs.get(&stored.org)
             && let Some(limits) = org.local_limits(&stored.id)
         {
@@ -207,7 +208,7 @@ fn check_unchanged(
     let changed = overwritten.filter(|object| object.meta().revision > proposal.planned_at);
     let message = "the proposal predates the cluster upgrade and could overwrite a later change: \
                    decline or withdraw it, and propose the change again";
-    Rejection::new(RejectionCode::Conflict, message).if_any(changed.map(Stored::id))
+    Rejection::new(RejectionCode::Conflict, message).if_any(changed.map(Object::id))
 }
 
 /// Applies each patch to the result of the previous one. A later patch of the same object resolves
@@ -218,7 +219,7 @@ fn merged_in_turn(
     source: Source,
     id: &ObjectId,
     replanned: &Delta,
-) -> Result<Option<Stored>, Conflict> {
+) -> Result<Option<Object>, Conflict> {
     let mut result = Ok(replanned.before.clone());
     for patch in patches {
         let before = match &result {
@@ -240,7 +241,7 @@ fn merged(
     source: Source,
     id: &ObjectId,
     replanned: &Delta,
-) -> Result<Option<Stored>, Conflict> {
+) -> Result<Option<Object>, Conflict> {
     // Break-glass must end if and only if the allocation that replaces it is applied. Otherwise
     // the store would keep the emergency group permanently.
     if let ObjectId::Override(org, store) = id {
@@ -284,7 +285,7 @@ fn merged(
         wanted: proposed.after.as_ref(),
         current: replanned.before.as_ref(),
     };
-    match replanned.object().and_then(Stored::attachment) {
+    match replanned.object().and_then(Object::attachment) {
         Some(attachment) => merged_attachment(draft, attachment, versions),
         None => merged_object(draft, id, versions, temporary).map(Some),
     }
@@ -295,25 +296,25 @@ fn merged(
 fn merged_object(
     draft: &Draft<'_>,
     id: &ObjectId,
-    versions: Versions<Option<&Stored>>,
+    versions: Versions<Option<&Object>>,
     temporary: Option<&Delta>,
-) -> Result<Stored, Conflict> {
+) -> Result<Object, Conflict> {
     let Versions { base, wanted, current } = versions;
 
     // Only permanent places are merged. The temporary ones follow from the merged result.
     if let Some(temporary) = temporary
-        && let [Some(Stored::User(base)), Some(Stored::User(wanted)), Some(current)] =
+        && let [Some(Object::User(base)), Some(Object::User(wanted)), Some(current)] =
             [base, wanted, current]
     {
-        let base = Stored::User(Arc::new(without_temporary(base, temporary.before.as_ref())));
-        let wanted = Stored::User(Arc::new(without_temporary(wanted, temporary.after.as_ref())));
+        let base = Object::User(Arc::new(without_temporary(base, temporary.before.as_ref())));
+        let wanted = Object::User(Arc::new(without_temporary(wanted, temporary.after.as_ref())));
         return merge::object(Versions { base: &base, wanted: &wanted, current });
     }
 
     // Default settings are not stored.
     let default = match id {
         ObjectId::Settings(org) => {
-            Some(Stored::Settings(Arc::new(Settings::blank(org.clone(), draft.new_meta()))))
+            Some(Object::Settings(Arc::new(Settings::blank(org.clone(), draft.new_meta()))))
         }
         _ => None,
     };
@@ -330,15 +331,15 @@ fn merged_object(
 fn merged_attachment(
     draft: &Draft<'_>,
     stored: &Attachment,
-    versions: Versions<Option<&Stored>>,
-) -> Result<Option<Stored>, Conflict> {
+    versions: Versions<Option<&Object>>,
+) -> Result<Option<Object>, Conflict> {
     let Attachment { org, target, .. } = stored;
-    let with_value = |value| Stored::from(Attachment { value, ..stored.clone() });
+    let with_value = |value| Object::from(Attachment { value, ..stored.clone() });
 
     Ok(match (stored.value.kind(), target) {
         (AttachmentKind::IssuerOptions, _) => {
             let all = merge::by_id(&versions.map(issuer_options::stored_options))?;
-            Attachment::of_issuer_options(org, all, draft.new_meta()).map(Stored::from)
+            Attachment::of_issuer_options(org, all, draft.new_meta()).map(Object::from)
         }
         (AttachmentKind::PermissionSets, ObjectId::UserGroup(_, group)) => {
             group_sets::stored(draft, org, group, merge::set_grants(versions.map(stored_sets))?)
@@ -368,12 +369,12 @@ fn merged_temporary_places(
     patch: &Patch<'_>,
     user: &ObjectId,
     replanned: &Delta,
-) -> Option<Stored> {
+) -> Option<Object> {
     // Commands add and drop single temporary places, and keep the others.
     if replanned.id().is_some_and(|id| patch.contains_key(&id)) {
         return replanned.after.clone();
     }
-    let Some(Delta { before, after: Some(Stored::User(wanted)) }) = patch.get(user).copied() else {
+    let Some(Delta { before, after: Some(Object::User(wanted)) }) = patch.get(user).copied() else {
         return replanned.before.clone();
     };
 
@@ -385,9 +386,9 @@ fn merged_temporary_places(
     temporary_places::to_stored(wanted, kept, draft.new_meta())
 }
 
-fn places_of(object: &Option<Stored>) -> &[Place] {
+fn places_of(object: &Option<Object>) -> &[Place] {
     match object {
-        Some(Stored::User(user)) => &user.more().places,
+        Some(Object::User(user)) => &user.more().places,
         _other => &[],
     }
 }
@@ -400,7 +401,7 @@ fn reallocates(state: &State, patch: &Patch<'_>, org: &OrgCode, store: &StoreCod
     let id = ObjectId::Store(org.clone(), store.clone());
     let Some(proposed) = patch.get(&id) else { return false };
     match (&proposed.before, &proposed.after, &state.get(&id)) {
-        (Some(Stored::Store(base)), Some(Stored::Store(wanted)), Some(Stored::Store(current))) => {
+        (Some(Object::Store(base)), Some(Object::Store(wanted)), Some(Object::Store(current))) => {
             let stores = Versions { base, wanted, current };
             merge::applies_allocation(stores.map(|store| (&store.group, store.observe)))
         }
@@ -409,9 +410,9 @@ fn reallocates(state: &State, patch: &Patch<'_>, org: &OrgCode, store: &StoreCod
 }
 
 /// An object without its metadata. Default settings count as absent.
-fn content(object: Option<&Stored>) -> Option<Stored> {
+fn content(object: Option<&Object>) -> Option<Object> {
     let mut object = object?.clone();
     *object.meta_mut() = Meta::default();
-    let is_default = matches!(&object, Stored::Settings(settings) if settings.is_blank());
+    let is_default = matches!(&object, Object::Settings(settings) if settings.is_blank());
     (!is_default).then_some(object)
 }

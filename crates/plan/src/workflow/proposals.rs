@@ -18,7 +18,6 @@ use bailiwick_model::object::*;
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::Bounds;
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::stored::{AttachmentValue, Stored};
 
 use super::deferred::{self, Pending};
 use super::{patch, requests, schedules};
@@ -188,7 +187,7 @@ pub(crate) fn propose(
     }
 
     let id = Pending::Proposal(&proposal).id();
-    draft.put(Stored::Proposal(Arc::new(proposal)));
+    draft.put(Object::Proposal(Arc::new(proposal)));
     draft.attach(org, id, AttachmentValue::Intent(intent));
     Ok(())
 }
@@ -363,7 +362,7 @@ pub fn could_decide(state: &State, proposal: &Proposal, user: &User, now: Tick) 
     let Some(credential) = stand_in_credential(user) else { return false };
     let actor = Actor::Credential(credential.id.clone());
     let mut signed_in = state.clone();
-    signed_in.put(&Stored::Credential(Arc::new(credential)));
+    signed_in.put(&Object::Credential(Arc::new(credential)));
 
     pending.plan_as(&signed_in, &actor, now).is_ok()
 }

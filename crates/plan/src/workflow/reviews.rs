@@ -15,7 +15,7 @@ use bailiwick_model::moment::moment;
 use bailiwick_model::mutation::{Mutation, Submission};
 use bailiwick_model::name::{Name, check_text};
 use bailiwick_model::not_found;
-use bailiwick_model::object::{User, UserType};
+use bailiwick_model::object::{Record, RecordId, RecordValue, User, UserType};
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::{Bounds, Place};
 use bailiwick_model::review::{
@@ -23,7 +23,6 @@ use bailiwick_model::review::{
     RightKey, RightKind, SeenRight, Verdict,
 };
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::stored::{Record, RecordId, RecordValue};
 
 use crate::draft::Draft;
 use crate::staff::placed_memberships;

@@ -21,13 +21,13 @@ use bailiwick_model::mutation::{
 };
 use bailiwick_model::name::{Name, abbreviate};
 use bailiwick_model::not_found;
-use bailiwick_model::object::Proposal;
+use bailiwick_model::object::{
+    Attachment, AttachmentKind, AttachmentValue, Delta, Object, Proposal, Record, RecordId,
+    RecordValue,
+};
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::schedule::{Failure, Schedule, ScheduleId, ScheduleStatus};
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::stored::{
-    Attachment, AttachmentKind, AttachmentValue, Delta, Record, RecordId, RecordValue, Stored,
-};
 
 use super::deferred::{self, Pending};
 use super::patch;
@@ -55,8 +55,8 @@ pub(crate) fn outcome(
 
 fn why_not_schedulable(change: &Delta) -> Option<&'static str> {
     match (&change.before, &change.after) {
-        (None, Some(Stored::Credential(_))) => Some("it creates a secret"),
-        (_, Some(Stored::Override(_))) => Some("break-glass access is for emergencies"),
+        (None, Some(Object::Credential(_))) => Some("it creates a secret"),
+        (_, Some(Object::Override(_))) => Some("break-glass access is for emergencies"),
         _ => change.changes_record().then_some("it is not a change of the policy"),
     }
 }

@@ -8,7 +8,6 @@ use bailiwick_model::ids::*;
 use bailiwick_model::mutation::Mutation;
 use bailiwick_model::object::*;
 use bailiwick_model::outcome::{AuditRow, Rejection, RejectionCode};
-use bailiwick_model::stored::{Delta, Stored};
 
 use crate::access::limits;
 use crate::draft::Draft;
@@ -66,10 +65,10 @@ fn break_glass_of_removed_stores(changes: &[Delta]) -> BTreeMap<&StoreCode, &Ove
     let mut ended = BTreeMap::new();
     for change in changes {
         match (&change.before, &change.after) {
-            (Some(Stored::Store(store)), None) => {
+            (Some(Object::Store(store)), None) => {
                 removed_stores.insert(&store.code);
             }
-            (Some(Stored::Override(allocation)), None) => {
+            (Some(Object::Override(allocation)), None) => {
                 ended.insert(&allocation.store, &**allocation);
             }
             _other => {}
@@ -83,8 +82,8 @@ fn break_glass_of_removed_stores(changes: &[Delta]) -> BTreeMap<&StoreCode, &Ove
 /// Inverts one change. A removed store is restored without its break-glass allocation.
 fn invert_change(change: &Delta, break_glass: &BTreeMap<&StoreCode, &Override>) -> Option<Delta> {
     match (&change.before, &change.after) {
-        (Some(Stored::Override(ended)), None) if break_glass.contains_key(&ended.store) => None,
-        (Some(Stored::Store(removed)), None) => {
+        (Some(Object::Override(ended)), None) if break_glass.contains_key(&ended.store) => None,
+        (Some(Object::Store(removed)), None) => {
             let mut store = Store::clone(removed);
             if let Some(allocation) = break_glass.get(&store.code)
                 && store.group.as_ref() == Some(&allocation.group)
@@ -94,7 +93,7 @@ fn invert_change(change: &Delta, break_glass: &BTreeMap<&StoreCode, &Override>) 
                     None => (None, false),
                 };
             }
-            Some(Delta { before: None, after: Some(Stored::Store(Arc::new(store))) })
+            Some(Delta { before: None, after: Some(Object::Store(Arc::new(store))) })
         }
         _other => Some(change.inverse()),
     }
@@ -112,7 +111,7 @@ pub fn undoes(row: &AuditRow) -> Option<Revision> {
 fn approved_undo(changes: &[Delta]) -> Option<Revision> {
     // Later proposals in the same entry were voided, not approved.
     let approved = changes.iter().find_map(|change| match (&change.before, &change.after) {
-        (Some(Stored::Proposal(settled)), None) => Some(settled),
+        (Some(Object::Proposal(settled)), None) => Some(settled),
         _unsettled => None,
     })?;
     if let Command::Revert { of, .. } = **approved.requested() { Some(of) } else { None }
@@ -126,7 +125,7 @@ fn lost_principals(changes: &[Delta]) -> BTreeSet<String> {
     let users = removed.iter().filter(|id| matches!(id, ObjectId::User(..))).cloned();
 
     let revoked_holders = changes.iter().filter_map(|change| match &change.after {
-        Some(Stored::Credential(credential)) if credential.revoked => {
+        Some(Object::Credential(credential)) if credential.revoked => {
             Some(credential.kind.holder())
         }
         _other => None,
@@ -146,11 +145,11 @@ fn is_final(change: &Delta, lost: &BTreeSet<String>) -> bool {
         return lost.contains(&target.to_string());
     }
     match (&change.before, &change.after) {
-        (Some(Stored::Credential(before)), Some(Stored::Credential(after))) => {
+        (Some(Object::Credential(before)), Some(Object::Credential(after))) => {
             after.revoked
                 && (is_open_invitation(before) || lost.contains(&before.kind.holder().to_string()))
         }
-        (None, Some(Stored::Tombstone(retired))) => lost.contains(&*retired.what),
+        (None, Some(Object::Tombstone(retired))) => lost.contains(&*retired.what),
         (_, after) => change.id().is_some_and(|id| {
             matches!(id, ObjectId::Proposal(..))
                 || (after.is_none() && lost.contains(&id.to_string()))
@@ -181,7 +180,7 @@ pub(crate) fn revert(
 
     // A removed user still appears in the audit log as an actor, so nobody else may get that id.
     // Ids of other objects can be used again.
-    put(draft, changes, |removed| matches!(removed, Stored::User(_)));
+    put(draft, changes, |removed| matches!(removed, Object::User(_)));
     for store in stores_ending_break_glass(changes) {
         time::settle(draft, &org, store);
     }
@@ -222,62 +221,62 @@ fn undoable(of: Revision, change: &Delta) -> Result<(), Rejection> {
     };
 
     match change.after.as_ref().or(change.before.as_ref()) {
-        Some(Stored::Cluster(_)) => refuse("it changes the cluster itself"),
-        Some(Stored::Credential(_)) => refuse(
+        Some(Object::Cluster(_)) => refuse("it changes the cluster itself"),
+        Some(Object::Credential(_)) => refuse(
             "it creates or revokes a key or credential, which is permanent; revert its other \
                  changes manually",
         ),
-        Some(Stored::Platform(_)) => refuse(
+        Some(Object::Platform(_)) => refuse(
             "the platform catalogue cannot be rolled back; apply the older catalogue as a \
                  new version",
         ),
-        Some(Stored::AuditRetention(_)) => {
+        Some(Object::AuditRetention(_)) => {
             refuse("pruned entries cannot be restored; change the period with `audit retention`")
         }
-        Some(Stored::Erasure(_)) => refuse("an erasure is permanent"),
-        Some(Stored::Record(_)) => {
+        Some(Object::Erasure(_)) => refuse("an erasure is permanent"),
+        Some(Object::Record(_)) => {
             refuse("it changes only a schedule or a review; use their own commands")
         }
-        Some(Stored::Attachment(_)) if change.is_internal() => {
+        Some(Object::Attachment(_)) if change.is_internal() => {
             refuse("it changes only records that the cluster keeps for itself")
         }
-        Some(Stored::Clock(_)) => refuse("it advances the cluster's clock"),
-        Some(Stored::Proposal(_)) => {
+        Some(Object::Clock(_)) => refuse("it advances the cluster's clock"),
+        Some(Object::Proposal(_)) => {
             refuse("it changes a proposal; withdraw the proposal or propose the change again")
         }
         // The inverted change has no reason, and could allocate the group for ever.
-        Some(Stored::Override(_)) if change.after.is_some() => {
+        Some(Object::Override(_)) if change.after.is_some() => {
             refuse("break-glass access requires a new reason; start it again instead")
         }
-        Some(Stored::Org(_)) if change.after.is_none() || change.before.is_none() => {
+        Some(Object::Org(_)) if change.after.is_none() || change.before.is_none() => {
             refuse("an organisation cannot be removed; suspend it instead")
         }
-        Some(Stored::User(_)) if change.before.is_none() => {
+        Some(Object::User(_)) if change.before.is_none() => {
             refuse("a removed user cannot be restored; create a new user")
         }
         Some(
-            Stored::Org(_)
-            | Stored::User(_)
-            | Stored::Zone(_)
-            | Stored::Concept(_)
-            | Stored::Store(_)
-            | Stored::Till(_)
-            | Stored::Resource(_)
-            | Stored::Endpoint(_)
-            | Stored::Group(_)
-            | Stored::Scope(_)
-            | Stored::Entity(_)
-            | Stored::Control(_)
-            | Stored::UserGroup(_)
-            | Stored::Set(_)
-            | Stored::Role(_)
-            | Stored::Application(_)
-            | Stored::Override(_)
-            | Stored::Settings(_)
-            | Stored::Attachment(_)
-            | Stored::Rule(_)
-            | Stored::Hours(_)
-            | Stored::Tombstone(_),
+            Object::Org(_)
+            | Object::User(_)
+            | Object::Zone(_)
+            | Object::Concept(_)
+            | Object::Store(_)
+            | Object::Till(_)
+            | Object::Resource(_)
+            | Object::Endpoint(_)
+            | Object::Group(_)
+            | Object::Scope(_)
+            | Object::Entity(_)
+            | Object::Control(_)
+            | Object::UserGroup(_)
+            | Object::Set(_)
+            | Object::Role(_)
+            | Object::Application(_)
+            | Object::Override(_)
+            | Object::Settings(_)
+            | Object::Attachment(_)
+            | Object::Rule(_)
+            | Object::Hours(_)
+            | Object::Tombstone(_),
         )
         | None => Ok(()),
     }

@@ -5,11 +5,12 @@ use bailiwick_fixtures::ac::*;
 use bailiwick_fixtures::world::*;
 use bailiwick_model::command::{Assign, Command, EndpointRow, Field, PutMode, Verb};
 use bailiwick_model::ids::*;
-use bailiwick_model::object::{Audience, Control, ControlGrant, Membership, Scope, UserGroup};
+use bailiwick_model::object::{
+    Audience, Control, ControlGrant, Delta, Membership, Object, Scope, UserGroup,
+};
 use bailiwick_model::outcome::RejectionCode;
 use bailiwick_model::place::{Bounds, Place};
 use bailiwick_model::request::Reason;
-use bailiwick_model::stored::{Delta, Stored};
 
 fn sellers() -> World {
     let mut world = acme_people();
@@ -143,7 +144,7 @@ fn sellers_and_buyers() -> World {
     world
 }
 
-fn forged_undo(before: Option<Stored>, after: Stored) -> Command {
+fn forged_undo(before: Option<Object>, after: Object) -> Command {
     Command::Revert { of: Revision(3), changes: vec![Delta { before, after: Some(after) }] }
 }
 
@@ -163,8 +164,8 @@ fn a_forged_undo_of_a_control_is_refused() {
         let mut after = (*org.controls["export"]).clone();
         edit(&mut after);
         forged_undo(
-            Some(Stored::Control(org.controls["export"].clone())),
-            Stored::Control(after.into()),
+            Some(Object::Control(org.controls["export"].clone())),
+            Object::Control(after.into()),
         )
     };
     let predefined = Control { id: id("ORDERS_VIEWER"), ..(*org.controls["export"]).clone() };
@@ -182,7 +183,7 @@ fn a_forged_undo_of_a_control_is_refused() {
         (RejectionCode::ScopeUnknown, of_control(&|c| c.scopes = scope_ids(&["nope"]).into())),
         (RejectionCode::AudienceImmutable, of_control(&|c| c.audience = Some(Audience::Customer))),
         (RejectionCode::NameTaken, of_control(&|c| c.name = id("orders viewer"))),
-        (RejectionCode::BuiltinImmutable, forged_undo(None, Stored::Control(predefined.into()))),
+        (RejectionCode::BuiltinImmutable, forged_undo(None, Object::Control(predefined.into()))),
     ];
     assert_rejected(&mut world, cases);
 }
@@ -195,8 +196,8 @@ fn a_forged_undo_of_a_user_group_or_its_members_is_refused() {
         let mut after = (*org.user_groups["sellers"]).clone();
         edit(&mut after);
         forged_undo(
-            Some(Stored::UserGroup(org.user_groups["sellers"].clone())),
-            Stored::UserGroup(after.into()),
+            Some(Object::UserGroup(org.user_groups["sellers"].clone())),
+            Object::UserGroup(after.into()),
         )
     };
     let member = |group: &str| {
@@ -204,8 +205,8 @@ fn a_forged_undo_of_a_user_group_or_its_members_is_refused() {
         more.groups.push(Membership { group: id(group), bounds: Bounds::ALWAYS });
         more.groups.sort();
         forged_undo(
-            Some(Stored::User(org.users["eve"].clone())),
-            Stored::User(org.users["eve"].with_more(more).into()),
+            Some(Object::User(org.users["eve"].clone())),
+            Object::User(org.users["eve"].with_more(more).into()),
         )
     };
     let grant = |control: &str, places: Vec<Place>| ControlGrant {
@@ -268,20 +269,20 @@ fn a_forged_undo_of_a_scope_or_an_entity_is_refused() {
     let cases = [
         (
             RejectionCode::ScopeExists,
-            forged_undo(None, Stored::Scope(scope("order.order_read").into())),
+            forged_undo(None, Object::Scope(scope("order.order_read").into())),
         ),
         (
             RejectionCode::ScopeExists,
-            forged_undo(None, Stored::Scope(scope("boat.boat_read_own").into())),
+            forged_undo(None, Object::Scope(scope("boat.boat_read_own").into())),
         ),
         (
             RejectionCode::ScopeExists,
             forged_undo(
-                Some(Stored::Scope(org.scopes["order.export"].clone())),
-                Stored::Scope(own.into()),
+                Some(Object::Scope(org.scopes["order.export"].clone())),
+                Object::Scope(own.into()),
             ),
         ),
-        (RejectionCode::ScopeExists, forged_undo(None, Stored::Entity(entity.into()))),
+        (RejectionCode::ScopeExists, forged_undo(None, Object::Entity(entity.into()))),
     ];
     assert_rejected(&mut world, cases);
 }

@@ -12,11 +12,10 @@ use bailiwick_model::command::*;
 use bailiwick_model::ids::*;
 use bailiwick_model::mutation::{Mutation, Urgency};
 use bailiwick_model::object::{
-    ApplicationType, Audience, CredentialKind, Meta, Platform, Scope, UserType,
+    ApplicationType, Audience, CredentialKind, Meta, Object, Platform, Scope, UserType,
 };
 use bailiwick_model::outcome::{Outcome, RejectionCode};
 use bailiwick_model::place::Bounds;
-use bailiwick_model::stored::Stored;
 
 /// Every command, with objects of acme, valid for an operator in `people()`. Some commands occur
 /// several times, with different kinds of objects.
@@ -448,7 +447,7 @@ fn version_1_gives_the_recorded_verdicts() {
 }
 
 /// The change that applying a document makes here: it adds a scope.
-fn applied() -> Vec<bailiwick_model::stored::Delta> {
+fn applied() -> Vec<bailiwick_model::object::Delta> {
     let scope = Scope {
         org: id("acme"),
         id: id("order.applied"),
@@ -456,7 +455,7 @@ fn applied() -> Vec<bailiwick_model::stored::Delta> {
         own: false,
         meta: Meta::default(),
     };
-    vec![bailiwick_model::stored::Delta { before: None, after: Some(Stored::Scope(scope.into())) }]
+    vec![bailiwick_model::object::Delta { before: None, after: Some(Object::Scope(scope.into())) }]
 }
 
 /// Stops the build if a new command isn't in the table above.

@@ -16,11 +16,12 @@ use bailiwick_model::command::*;
 use bailiwick_model::ids::{Revision, Tick};
 use bailiwick_model::intent::Intent;
 use bailiwick_model::mutation::Mutation;
-use bailiwick_model::object::{CredentialKind, UserType};
+use bailiwick_model::object::{
+    AttachmentEdit, AttachmentKind, AttachmentValue, CredentialKind, Delta, RecordId, UserType,
+};
 use bailiwick_model::outcome::RejectionCode;
 use bailiwick_model::place::Bounds;
 use bailiwick_model::schedule::{ScheduleId, ScheduleStatus};
-use bailiwick_model::stored::{AttachmentEdit, AttachmentKind, AttachmentValue, Delta, RecordId};
 use bailiwick_plan::targets;
 
 use crate::sign_ins::{sign_in, with_issuer};

@@ -16,7 +16,6 @@ use bailiwick_model::ids::Tick;
 use bailiwick_model::mutation::Mutation;
 use bailiwick_model::object::*;
 use bailiwick_model::place::Bounds;
-use bailiwick_model::stored::Delta;
 
 fn assign_members(group: &str, verb: Verb, user: &str) -> Command {
     Command::AssignMembers {

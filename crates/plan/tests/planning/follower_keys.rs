@@ -8,7 +8,7 @@ use bailiwick_model::credential::Principal;
 use bailiwick_model::follower;
 use bailiwick_model::follower::{Follower, FollowerKey};
 use bailiwick_model::ids::ObjectId;
-use bailiwick_model::stored::{AttachmentEdit, AttachmentKind};
+use bailiwick_model::object::{AttachmentEdit, AttachmentKind};
 
 const KEYS: [&str; 3] = ["shop", "second", "third"];
 

@@ -6,11 +6,10 @@ use bailiwick_fixtures::people::*;
 use bailiwick_fixtures::proposals::two_owners;
 use bailiwick_fixtures::world::*;
 use bailiwick_model::command::{Assign, Command, PutMode, Verb};
-use bailiwick_model::object::SetGrant;
+use bailiwick_model::object::{AttachmentEdit, AttachmentValue, SetGrant};
 use bailiwick_model::outcome::Code;
 use bailiwick_model::outcome::RejectionCode::*;
 use bailiwick_model::place::Bounds;
-use bailiwick_model::stored::{AttachmentEdit, AttachmentValue};
 
 fn refused(world: &mut World, user: &str, command: Command) -> Code {
     world.rejection_as(by(&format!("acme-{user}")), command).code

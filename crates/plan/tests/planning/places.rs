@@ -5,10 +5,10 @@ use bailiwick_model::access::Class;
 use bailiwick_model::command::{Command, Field, Idempotency, PutMode, StoreRow, Verb, ZoneRow};
 use bailiwick_model::ids::*;
 use bailiwick_model::limits::IMPORT_ROWS_MAX;
+use bailiwick_model::object::Delta;
 use bailiwick_model::outcome::RejectionCode;
 use bailiwick_model::request::Reason;
 use bailiwick_model::schedule::{NewSchedule, ScheduleCommand};
-use bailiwick_model::stored::Delta;
 use bailiwick_plan::faults;
 
 fn zone(code: &str) -> ObjectId {

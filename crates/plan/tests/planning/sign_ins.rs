@@ -12,11 +12,10 @@ use bailiwick_model::ids::{ObjectId, Tick};
 use bailiwick_model::issuer::Issuer;
 use bailiwick_model::limits::{SIGN_IN_MS_MAX, SIGN_INS_OF_USER_MAX};
 use bailiwick_model::mutation::Mutation;
-use bailiwick_model::object::CredentialKind;
+use bailiwick_model::object::{AttachmentEdit, AttachmentKind, AttachmentValue, CredentialKind};
 use bailiwick_model::outcome::RejectionCode;
 use bailiwick_model::provider_session::{ProviderSession, SessionId};
 use bailiwick_model::sign_in::{SignInCommand, VerifiedToken};
-use bailiwick_model::stored::{AttachmentEdit, AttachmentKind, AttachmentValue};
 
 pub fn with_issuer() -> World {
     let mut world = two_owners();

@@ -12,7 +12,6 @@ use bailiwick_model::object::*;
 use bailiwick_model::outcome::{Code, RejectionCode};
 use bailiwick_model::place::Bounds;
 use bailiwick_model::request::{Ask, Context, Reason, Request, Subject};
-use bailiwick_model::stored::{Delta, Stored};
 
 const ADMIN: &str = "acme-adm";
 const NORTH: &str = "acme-nor";
@@ -110,9 +109,9 @@ fn um_4_filling_a_control_and_giving_it_in_one_plan_gives_no_scopes() {
     let grant = ControlGrant { control: id("new"), places: Vec::new(), bounds: Bounds::ALWAYS };
     let group =
         UserGroup { controls: vec![grant].into(), ..(*state.user_groups["nobody"]).clone() };
-    let objects = [Stored::Control(filled.into()), Stored::UserGroup(group.into())];
+    let objects = [Object::Control(filled.into()), Object::UserGroup(group.into())];
     let changes = objects
-        .map(|after| bailiwick_model::stored::Delta {
+        .map(|after| bailiwick_model::object::Delta {
             before: world.state.get(&after.id()),
             after: Some(after),
         })
@@ -299,12 +298,12 @@ fn um_4_nobody_gets_by_a_moved_store_what_its_giver_does_not_hold() {
     let with_care = sid.with_more(UserMore { sets: vec![care], ..sid.more().clone() });
     let changes = vec![
         Delta {
-            before: Some(Stored::Store(store.clone())),
-            after: Some(Stored::Store(south.into())),
+            before: Some(Object::Store(store.clone())),
+            after: Some(Object::Store(south.into())),
         },
         Delta {
-            before: Some(Stored::User(sid.clone())),
-            after: Some(Stored::User(with_care.into())),
+            before: Some(Object::User(sid.clone())),
+            after: Some(Object::User(with_care.into())),
         },
     ];
     assert_eq!(no(&mut world, ADMIN, Command::Revert { of: Revision(3), changes }), EXCEEDS);
@@ -557,9 +556,9 @@ fn create_scope(name: &str, own: bool) -> Command {
 fn an_endpoint_keeps_the_method_of_its_id() {
     let mut world = people();
     let old = world.acme_state().endpoints["GET /v2/webhooks"].clone();
-    let forged = Stored::Endpoint(Endpoint { method: "POST".into(), ..(*old).clone() }.into());
+    let forged = Object::Endpoint(Endpoint { method: "POST".into(), ..(*old).clone() }.into());
     let change =
-        bailiwick_model::stored::Delta { before: Some(Stored::Endpoint(old)), after: Some(forged) };
+        bailiwick_model::object::Delta { before: Some(Object::Endpoint(old)), after: Some(forged) };
     assert_eq!(
         world.no(Command::Revert { of: Revision(1), changes: vec![change] }),
         RejectionCode::EndpointInvalid
@@ -613,9 +612,9 @@ fn ag_37_a_store_that_leaves_its_zone_needs_the_right_in_the_org() {
 fn ag_16_a_store_that_is_put_names_its_group_by_id() {
     let mut world = people();
     let store = Store { group: Some(id("Old")), ..(**world.store("north-1")).clone() };
-    let change = bailiwick_model::stored::Delta {
+    let change = bailiwick_model::object::Delta {
         before: world.state.get(&store_id("north-1")),
-        after: Some(Stored::Store(store.into())),
+        after: Some(Object::Store(store.into())),
     };
     for command in [
         Command::Revert { of: Revision(1), changes: vec![change.clone()] },

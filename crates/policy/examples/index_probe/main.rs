@@ -29,14 +29,13 @@ use bailiwick_policy::ids::{GroupId, OrgCode, RequestId, Tick};
 use bailiwick_policy::index::Index;
 use bailiwick_policy::name::Name;
 use bailiwick_policy::object::{
-    Cluster, Credential, CredentialKind, Endpoint, Group, GroupKind, Meta, Org, Resource, Secret,
-    Store, Till,
+    Cluster, Credential, CredentialKind, Delta, Endpoint, Group, GroupKind, Meta, Object, Org,
+    Resource, Secret, Store, Till,
 };
 use bailiwick_policy::path::template;
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::preview::preview;
 use bailiwick_policy::state::State;
-use bailiwick_policy::stored::{Delta, Stored};
 use hashbrown::HashMap;
 
 mod noted;
@@ -310,25 +309,25 @@ fn publishes(
         let mut after = (*before).clone();
         after.group = Some(group_id(rng.below(GROUPS))?);
         let change = Delta {
-            before: Some(Stored::Store(before)),
-            after: Some(Stored::Store(Arc::new(after))),
+            before: Some(Object::Store(before)),
+            after: Some(Object::Store(Arc::new(after))),
         };
         took.push(publish(std::slice::from_ref(&change), &mut published));
     }
     let (p50, p99) = percentiles(&mut took);
     figures.push(("publish an allocation p50", "us", p50 / 1e3));
     figures.push(("publish an allocation p99", "us", p99 / 1e3));
-    let mut several = |name: &'static str, object: Stored, published: &mut Index| {
+    let mut several = |name: &'static str, object: Object, published: &mut Index| {
         let change = Delta { before: None, after: Some(object) };
         let mut took: Vec<_> =
             (0..50).map(|_| publish(std::slice::from_ref(&change), published)).collect();
         figures.push((name, "us", percentiles(&mut took).0 / 1e3));
     };
-    several("publish a default p50", Stored::Org(org.org.clone()), &mut published);
+    several("publish a default p50", Object::Org(org.org.clone()), &mut published);
     let group = org.groups.values().next().ok_or("no group")?;
-    several("publish a group p50", Stored::Group(group.clone()), &mut published);
+    several("publish a group p50", Object::Group(group.clone()), &mut published);
     let endpoint = org.endpoints.values().next().ok_or("no endpoint")?;
-    several("publish an endpoint p50", Stored::Endpoint(endpoint.clone()), &mut published);
+    several("publish an endpoint p50", Object::Endpoint(endpoint.clone()), &mut published);
     new_defaults(figures, state, published)
 }
 
@@ -337,7 +336,7 @@ fn publishes(
 fn new_defaults(figures: &mut Figures, state: &State, mut index: Index) -> Fallible<()> {
     let mut state = state.clone();
     let begin = Tick(1_750_000_000_000);
-    state.put(&Stored::Cluster(Arc::new(Cluster {
+    state.put(&Object::Cluster(Arc::new(Cluster {
         id: "probe".into(),
         incarnation: 1,
         catalogue: 1,
@@ -354,7 +353,7 @@ fn new_defaults(figures: &mut Figures, state: &State, mut index: Index) -> Falli
         bounds: Bounds::ALWAYS,
     };
     let actor = Actor::Credential(operator.id.clone());
-    state.put(&Stored::Credential(Arc::new(operator)));
+    state.put(&Object::Credential(Arc::new(operator)));
     let (mut applied, mut previewed) = (Vec::new(), Vec::new());
     for round in 0..40u64 {
         let command = Command::SetDefault {
@@ -404,7 +403,7 @@ fn world(stores: usize) -> Fallible<State> {
     let meta = Meta { created_by: "probe".into(), updated_by: "probe".into(), ..Meta::default() };
     let mut rng = Xorshift(7);
     let default_group = Some(group_id(0)?);
-    state.put(&Stored::Org(Arc::new(Org {
+    state.put(&Object::Org(Arc::new(Org {
         org: org.clone(),
         name: name.clone(),
         active: true,
@@ -415,7 +414,7 @@ fn world(stores: usize) -> Fallible<State> {
     let resource = |at: usize| format!("Resource {at}").parse();
     for at in 0..RESOURCES {
         let description = "".into();
-        state.put(&Stored::Resource(Arc::new(Resource {
+        state.put(&Object::Resource(Arc::new(Resource {
             org: org.clone(),
             id: resource(at)?,
             description,
@@ -424,7 +423,7 @@ fn world(stores: usize) -> Fallible<State> {
         for (method, path) in SHAPES {
             let shape =
                 template(&path.replace("{resource}", WORDS.get(at).ok_or("too few words")?))?;
-            state.put(&Stored::Endpoint(Arc::new(Endpoint {
+            state.put(&Object::Endpoint(Arc::new(Endpoint {
                 org: org.clone(),
                 id: format!("{method} {}", shape.canonical).parse()?,
                 method: (*method).into(),
@@ -452,7 +451,7 @@ fn world(stores: usize) -> Fallible<State> {
         grants.sort_by(|left, right| {
             (&left.resource, left.class).cmp(&(&right.resource, right.class))
         });
-        state.put(&Stored::Group(Arc::new(Group {
+        state.put(&Object::Group(Arc::new(Group {
             org: org.clone(),
             id: group_id(at)?,
             name: format!("Group {at}").parse()?,
@@ -467,7 +466,7 @@ fn world(stores: usize) -> Fallible<State> {
     for at in 0..stores {
         let group = if at % 2 == 0 { None } else { Some(group_id(rng.below(GROUPS))?) };
         let (code, name, meta) = (code(at).parse()?, name.clone(), meta.clone());
-        state.put(&Stored::Store(Arc::new(Store {
+        state.put(&Object::Store(Arc::new(Store {
             org: org.clone(),
             code,
             name,
@@ -484,7 +483,7 @@ fn world(stores: usize) -> Fallible<State> {
     let codes: Vec<_> = state.orgs.get(ORG).ok_or("no org")?.stores.keys().cloned().collect();
     for store in codes {
         let (code, meta) = (till_code.clone(), meta.clone());
-        state.put(&Stored::Till(Arc::new(Till {
+        state.put(&Object::Till(Arc::new(Till {
             org: org.clone(),
             store,
             code,

@@ -20,7 +20,6 @@ use bailiwick_policy::platform::{
 };
 use bailiwick_policy::report::what_can::what_can;
 use bailiwick_policy::state::State;
-use bailiwick_policy::stored::Stored;
 
 use crate::{
     Fallible, Figures, ORG, Xorshift, clock_cost, code, named, noted, percentiles, timed, world,
@@ -92,9 +91,9 @@ pub fn measure(samples: usize) -> Fallible<Figures> {
 
 /// What advancing takes for changes that touch one person, many, and all.
 fn publishes(figures: &mut Figures, state: &State, index: &Index) -> Fallible<()> {
-    use bailiwick_policy::stored::Delta;
+    use bailiwick_policy::object::Delta;
     let org = state.orgs.get(ORG).ok_or("no org")?;
-    let mut several = |name: &'static str, object: Stored| {
+    let mut several = |name: &'static str, object: Object| {
         let change = Delta { before: state.get(&object.id()), after: Some(object) };
         let mut state = state.clone();
         state.apply(&change);
@@ -108,13 +107,13 @@ fn publishes(figures: &mut Figures, state: &State, index: &Index) -> Fallible<()
 
     several(
         "publish a user p50",
-        Stored::User(org.users.values().next().ok_or("no user")?.clone()),
+        Object::User(org.users.values().next().ok_or("no user")?.clone()),
     );
 
     // The index ignores an edit that leaves a set's grants as they are.
     let mut set = PermissionSet::clone(org.sets.values().next().ok_or("no set")?);
     Arc::make_mut(&mut set.grants).pop();
-    several("publish a permission set p50", Stored::Set(Arc::new(set)));
+    several("publish a permission set p50", Object::Set(Arc::new(set)));
 
     let scope = Scope {
         org: ORG.parse()?,
@@ -123,7 +122,7 @@ fn publishes(figures: &mut Figures, state: &State, index: &Index) -> Fallible<()
         own: false,
         meta: Meta::default(),
     };
-    several("publish a scope p50", Stored::Scope(Arc::new(scope)));
+    several("publish a scope p50", Object::Scope(Arc::new(scope)));
     Ok(())
 }
 
@@ -236,7 +235,7 @@ fn people(rng: &mut Xorshift) -> Fallible<State> {
     let mut state = world(STORES)?;
     let platform = catalogue()?;
     let scopes: Vec<_> = platform.scopes.iter().map(|scope| scope.id.clone()).collect();
-    state.put(&Stored::Platform(Arc::new(platform)));
+    state.put(&Object::Platform(Arc::new(platform)));
 
     add_zones_and_tills(&mut state, rng)?;
     add_endpoints(&mut state)?;
@@ -252,7 +251,7 @@ fn people(rng: &mut Xorshift) -> Fallible<State> {
 fn add_zones_and_tills(state: &mut State, rng: &mut Xorshift) -> Fallible<()> {
     for at in 0..ZONES {
         let parent = if at < 10 { None } else { Some(format!("zone-{}", at % 10).parse()?) };
-        state.put(&Stored::Zone(Arc::new(Zone {
+        state.put(&Object::Zone(Arc::new(Zone {
             org: ORG.parse()?,
             code: format!("zone-{at}").parse()?,
             name: "a zone".parse()?,
@@ -267,7 +266,7 @@ fn add_zones_and_tills(state: &mut State, rng: &mut Xorshift) -> Fallible<()> {
         let mut store = (*store).clone();
         store.zone = Some(format!("zone-{}", rng.below(ZONES)).parse()?);
         for till in 2..=TILLS_PER_STORE {
-            state.put(&Stored::Till(Arc::new(Till {
+            state.put(&Object::Till(Arc::new(Till {
                 org: ORG.parse()?,
                 store: store.code.clone(),
                 code: format!("till-{till}").parse()?,
@@ -276,7 +275,7 @@ fn add_zones_and_tills(state: &mut State, rng: &mut Xorshift) -> Fallible<()> {
                 meta: Meta::default(),
             })));
         }
-        state.put(&Stored::Store(Arc::new(store)));
+        state.put(&Object::Store(Arc::new(store)));
     }
     Ok(())
 }
@@ -290,7 +289,7 @@ fn add_endpoints(state: &mut State) -> Fallible<()> {
             instance: true,
             ..Routes::default()
         };
-        state.put(&Stored::Endpoint(Arc::new(Endpoint {
+        state.put(&Object::Endpoint(Arc::new(Endpoint {
             org: ORG.parse()?,
             id: format!("GET {}", shape.canonical).parse()?,
             method: "GET".into(),
@@ -318,7 +317,7 @@ fn add_controls_and_user_groups(
             (0..20).filter_map(|_| scopes.get(rng.below(scopes.len())).cloned()).collect();
         held.sort();
         held.dedup();
-        state.put(&Stored::Control(Arc::new(Control {
+        state.put(&Object::Control(Arc::new(Control {
             org: ORG.parse()?,
             id: format!("control-{at}").parse()?,
             name: format!("Control {at}").parse()?,
@@ -330,7 +329,7 @@ fn add_controls_and_user_groups(
 
         let control = format!("control-{at}").parse()?;
         let places = if at % 3 == 0 { vec![place(rng, 0)?] } else { Vec::new() };
-        state.put(&Stored::UserGroup(Arc::new(UserGroup {
+        state.put(&Object::UserGroup(Arc::new(UserGroup {
             org: ORG.parse()?,
             id: format!("group-{at}").parse()?,
             name: format!("Users {at}").parse()?,
@@ -356,7 +355,7 @@ fn add_permission_sets(state: &mut State, rng: &mut Xorshift) -> Fallible<()> {
         grants.sort();
         grants.dedup_by(|left, right| left.module == right.module);
 
-        state.put(&Stored::Set(Arc::new(PermissionSet {
+        state.put(&Object::Set(Arc::new(PermissionSet {
             org: ORG.parse()?,
             id: format!("set-{at}").parse()?,
             name: format!("Set {at}").parse()?,
@@ -376,7 +375,7 @@ fn add_roles(state: &mut State, rng: &mut Xorshift) -> Fallible<()> {
         }
         rights.sort();
 
-        state.put(&Stored::Role(Arc::new(Role {
+        state.put(&Object::Role(Arc::new(Role {
             org: ORG.parse()?,
             id: format!("role-{at}").parse()?,
             name: format!("Role {at}").parse()?,
@@ -424,7 +423,7 @@ fn add_users(state: &mut State, rng: &mut Xorshift) -> Fallible<()> {
             meta: Meta::default(),
             more: None,
         };
-        state.put(&Stored::User(Arc::new(user.with_more(more))));
+        state.put(&Object::User(Arc::new(user.with_more(more))));
     }
     Ok(())
 }
@@ -441,7 +440,7 @@ fn add_applications(state: &mut State, rng: &mut Xorshift, scopes: &[ScopeId]) -
         roles.sort();
         roles.dedup();
 
-        state.put(&Stored::Application(Arc::new(Application {
+        state.put(&Object::Application(Arc::new(Application {
             org: ORG.parse()?,
             id: format!("application-{at}").parse()?,
             name: format!("Application {at}").parse()?,

@@ -8,11 +8,10 @@ use bailiwick_fixtures::scenes::*;
 use bailiwick_policy::decide::request::{Ask, Context, EntityAction, Request, Subject, Verdict};
 use bailiwick_policy::decide::{decide, decide_noting, evaluate};
 use bailiwick_policy::index::Index;
-use bailiwick_policy::object::{Membership, User, UserMore};
+use bailiwick_policy::object::{AttachmentKind, Membership, Object, User, UserMore};
 use bailiwick_policy::permission::Action;
 use bailiwick_policy::place::Place;
 use bailiwick_policy::state::State;
-use bailiwick_policy::stored::{AttachmentKind, Stored};
 use bailiwick_policy::usage::{RecentUses, used_by};
 use bailiwick_testkit::answers::permitted_samples;
 use proptest::collection::vec;
@@ -52,24 +51,24 @@ fn by_everyone(ask: Ask<'_>) -> impl Iterator<Item = Request<'_>> {
     })
 }
 
-fn without(state: &State, is_omitted: impl Fn(&Stored) -> bool) -> State {
+fn without(state: &State, is_omitted: impl Fn(&Object) -> bool) -> State {
     let mut reduced = state.clone();
     state.objects().filter(is_omitted).for_each(|object| reduced.remove(&object.id()));
     reduced
 }
 
-fn is_attachment(object: &Stored, kind: AttachmentKind) -> bool {
+fn is_attachment(object: &Object, kind: AttachmentKind) -> bool {
     object.attachment().is_some_and(|attachment| attachment.value.kind() == kind)
 }
 
-fn is_rule_object(object: &Stored) -> bool {
-    matches!(object, Stored::Rule(_) | Stored::Hours(_))
+fn is_rule_object(object: &Object) -> bool {
+    matches!(object, Object::Rule(_) | Object::Hours(_))
         || is_attachment(object, AttachmentKind::PlacedMemberships)
         || is_attachment(object, AttachmentKind::MayAssign)
 }
 
 /// A user who needs no placed memberships to have the same access at one place.
-fn with_ordinary_memberships(state: &State, user: &User, at: &Place) -> Stored {
+fn with_ordinary_memberships(state: &State, user: &User, at: &Place) -> Object {
     let org = &state.orgs["acme"];
     let mut more = user.more().clone();
     if !more.places.iter().any(|own| own.covers(org, at)) {
@@ -80,7 +79,7 @@ fn with_ordinary_memberships(state: &State, user: &User, at: &Place) -> Stored {
     let placed = org.attachments.placed_memberships(&user.id).iter();
     let there = placed.filter(|it| it.place.covers(org, at));
     more.groups.extend(there.map(|it| Membership { group: it.group.clone(), bounds: it.bounds }));
-    Stored::User(Arc::new(user.with_more(more)))
+    Object::User(Arc::new(user.with_more(more)))
 }
 
 fn step() -> impl Strategy<Value = Act> {

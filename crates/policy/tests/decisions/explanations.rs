@@ -11,10 +11,9 @@ use bailiwick_policy::decide::evaluate::{self, codes, nearness};
 use bailiwick_policy::decide::request::{Decision, Obligations, Reason, Request, Subject, Verdict};
 use bailiwick_policy::explain::{Explanation, Step, Way, explain};
 use bailiwick_policy::ids::{RequestId, Tick};
-use bailiwick_policy::object::{Cluster, Credential, CredentialKind, Meta, Secret};
+use bailiwick_policy::object::{Cluster, Credential, CredentialKind, Meta, Object, Secret};
 use bailiwick_policy::plan::plan;
 use bailiwick_policy::state::Via;
-use bailiwick_policy::stored::Stored;
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::strategy::ValueTree;
@@ -281,8 +280,8 @@ fn what_an_explanation_offers_can_be_commanded_and_permits() {
     assert!(kinds.iter().copied().eq(all), "{kinds:?}");
 }
 
-fn cluster() -> Stored {
-    Stored::Cluster(Arc::new(Cluster {
+fn cluster() -> Object {
+    Object::Cluster(Arc::new(Cluster {
         id: "test".into(),
         incarnation: 1,
         catalogue: 1,
@@ -291,8 +290,8 @@ fn cluster() -> Stored {
     }))
 }
 
-fn operator() -> Stored {
-    Stored::Credential(Arc::new(Credential {
+fn operator() -> Object {
+    Object::Credential(Arc::new(Credential {
         id: "op".parse().unwrap(),
         label: "operator".parse().unwrap(),
         kind: CredentialKind::Operator,

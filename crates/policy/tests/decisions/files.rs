@@ -9,9 +9,8 @@
 use std::sync::Arc;
 
 use bailiwick_fixtures::scenes::state;
-use bailiwick_policy::object::{Group, GroupKind};
+use bailiwick_policy::object::{Delta, Group, GroupKind, Object};
 use bailiwick_policy::state::State;
-use bailiwick_policy::stored::{Delta, Stored};
 use bailiwick_testkit::policy_files::{OneField, changes, exported, settled};
 use proptest::prelude::*;
 use serde_json::Value;
@@ -34,17 +33,17 @@ fn orgs() -> impl Strategy<Value = State> {
         for group in
             groups.into_iter().filter(|group| group.wildcard && group.kind == GroupKind::Custom)
         {
-            state.put(&Stored::Group(Arc::new(Group { wildcard: false, ..(*group).clone() })));
+            state.put(&Object::Group(Arc::new(Group { wildcard: false, ..(*group).clone() })));
         }
-        let tills: Vec<Stored> = state
+        let tills: Vec<Object> = state
             .orgs
             .values()
             .flat_map(|org| org.tills.values())
             .cloned()
-            .map(Stored::Till)
+            .map(Object::Till)
             .collect();
         for till in tills {
-            if let Stored::Till(of) = &till
+            if let Object::Till(of) = &till
                 && !state.orgs[&of.org].stores.contains_key(&of.store)
             {
                 state.apply(&Delta { before: Some(till), after: None });

@@ -8,12 +8,13 @@ use bailiwick_policy::decide::request::{Ask, Context, Request, Subject, Verdict}
 use bailiwick_policy::decide::{PolicyView, decide, evaluate, names};
 use bailiwick_policy::follower::Follower;
 use bailiwick_policy::ids::{ObjectId, Tick};
-use bailiwick_policy::object::{Meta, User, UserMore, UserType};
+use bailiwick_policy::object::{
+    Attachment, AttachmentValue, Meta, Object, User, UserMore, UserType,
+};
 use bailiwick_policy::place::{Place, cover};
 use bailiwick_policy::reach::Reach;
 use bailiwick_policy::report::projection::{Projector, assemble};
 use bailiwick_policy::state::{OrgState, State};
-use bailiwick_policy::stored::{Attachment, AttachmentValue, Stored};
 use bailiwick_testkit::answers::permitted_samples;
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -40,7 +41,7 @@ fn name_subjects(state: &mut State, external_ids: &[&str]) {
     let code = &org.org.org;
     for (user, email) in org.users.values().zip(EMAILS) {
         let more = UserMore { email: Some(email.into()), ..user.more().clone() };
-        state.put(&Stored::User(Arc::new(user.with_more(more))));
+        state.put(&Object::User(Arc::new(user.with_more(more))));
     }
 
     let users = org.users.keys().map(|id| ObjectId::User(code.clone(), id.clone()));
@@ -49,7 +50,7 @@ fn name_subjects(state: &mut State, external_ids: &[&str]) {
     for (target, id) in users.chain(applications).zip(external_ids) {
         let value = AttachmentValue::ExternalId(id.parse().unwrap());
         let attachment = Attachment { org: code.clone(), target, value, meta: Meta::default() };
-        state.put(&Stored::from(attachment));
+        state.put(&Object::from(attachment));
     }
 }
 
@@ -74,7 +75,7 @@ fn copy_of(state: &State, follower: &Follower) -> PolicyView {
 fn restrict(copy: &State, blocked: &[&str], steady_time: Tick) -> PolicyView {
     let mut state = copy.clone();
     for user in blocked.iter().filter_map(|id| copy.orgs["acme"].users.get(*id)) {
-        state.put(&Stored::User(Arc::new(User { active: false, ..User::clone(user) })));
+        state.put(&Object::User(Arc::new(User { active: false, ..User::clone(user) })));
     }
     PolicyView::new(state.without_grants_after(steady_time))
 }

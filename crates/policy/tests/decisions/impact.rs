@@ -9,16 +9,15 @@ use bailiwick_policy::decide::request::Obligations;
 use bailiwick_policy::entitlements::{Entitlement, What};
 use bailiwick_policy::ids::{EndpointId, ObjectId, OrgCode, Tick};
 use bailiwick_policy::impact::Impact;
-use bailiwick_policy::object::{Clock, Entity, Meta, User, UserType};
+use bailiwick_policy::object::{Clock, Entity, Meta, Object, User, UserType};
 use bailiwick_policy::preview::Preview;
 use bailiwick_policy::state::{OrgState, State};
-use bailiwick_policy::stored::Stored;
 use bailiwick_testkit::answers::{check_impact, expanded_places, reached};
 use proptest::collection::vec;
 use proptest::prelude::*;
 
 /// An owner, as every org has one (UM-6), and something that an owner may do.
-fn owned(org: &str) -> [Stored; 2] {
+fn owned(org: &str) -> [Object; 2] {
     let (org, id, name) =
         (org.parse::<OrgCode>().unwrap(), "zoe".parse().unwrap(), "Zoe".parse().unwrap());
     let owner = User {
@@ -36,13 +35,13 @@ fn owned(org: &str) -> [Stored; 2] {
         name: "Crate".parse().unwrap(),
         meta: Meta::default(),
     };
-    [Stored::User(owner.into()), Stored::Entity(entity.into())]
+    [Object::User(owner.into()), Object::Entity(entity.into())]
 }
 
 /// Moves the clock of a state to a later moment. Unlike a tick, this doesn't revert break-glass.
 fn at(state: &State, moment: Tick) -> State {
     let mut state = state.clone();
-    state.put(&Stored::Clock(Clock { tick: moment, meta: Meta::default() }.into()));
+    state.put(&Object::Clock(Clock { tick: moment, meta: Meta::default() }.into()));
     state
 }
 

@@ -18,7 +18,6 @@ use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::platform::*;
 use bailiwick_policy::report::what_can::what_can;
 use bailiwick_policy::state::State;
-use bailiwick_policy::stored::Stored;
 
 fn id<T: std::str::FromStr<Err: std::fmt::Debug>>(text: &str) -> T {
     text.parse().unwrap()
@@ -35,11 +34,11 @@ struct Scene(State);
 impl Scene {
     fn new() -> Self {
         let mut scene = Self(empty_state());
-        scene.put(Stored::Platform(Arc::new(catalogue())));
+        scene.put(Object::Platform(Arc::new(catalogue())));
         scene.put(org("acme", true, None));
         for (code, parent) in [("north", None), ("south", None), ("far-north", Some("north"))] {
             let parent = parent.map(id);
-            scene.put(Stored::Zone(Arc::new(Zone {
+            scene.put(Object::Zone(Arc::new(Zone {
                 org: id("acme"),
                 code: id(code),
                 name: id(code),
@@ -49,7 +48,7 @@ impl Scene {
             })));
             scene.put(store_in(&format!("{code}-1"), code));
         }
-        scene.put(Stored::Entity(Arc::new(Entity {
+        scene.put(Object::Entity(Arc::new(Entity {
             org: id("acme"),
             id: id("gift"),
             name: id("Gift"),
@@ -68,13 +67,13 @@ impl Scene {
         scene
     }
 
-    fn put(&mut self, object: Stored) {
+    fn put(&mut self, object: Object) {
         self.0.put(&object);
     }
 
     /// Suspends a zone, and puts it at the top.
     fn suspend(&mut self, code: &str) {
-        self.put(Stored::Zone(Arc::new(Zone {
+        self.put(Object::Zone(Arc::new(Zone {
             org: id("acme"),
             code: id(code),
             name: id(code),
@@ -96,7 +95,7 @@ impl Scene {
         for (number, (scopes, at)) in controls.iter().enumerate() {
             let made = format!("{name}-{number}");
             let description = Arc::from("");
-            self.put(Stored::Control(Arc::new(Control {
+            self.put(Object::Control(Arc::new(Control {
                 org: id("acme"),
                 id: id(&made),
                 name: id(&made),
@@ -110,7 +109,7 @@ impl Scene {
                 places: places(at),
                 bounds: Bounds::ALWAYS,
             }]);
-            self.put(Stored::UserGroup(Arc::new(UserGroup {
+            self.put(Object::UserGroup(Arc::new(UserGroup {
                 org: id("acme"),
                 id: id(&made),
                 name: id(&made),
@@ -134,7 +133,7 @@ impl Scene {
             meta: Meta::default(),
             more: None,
         };
-        self.put(Stored::User(Arc::new(blank.with_more(more))));
+        self.put(Object::User(Arc::new(blank.with_more(more))));
     }
 
     fn application(
@@ -147,7 +146,7 @@ impl Scene {
     ) {
         let roles =
             roles.iter().map(|role| RoleGrant { role: id(role), bounds: Bounds::ALWAYS }).collect();
-        self.put(Stored::Application(Arc::new(Application {
+        self.put(Object::Application(Arc::new(Application {
             org: id("acme"),
             id: id(name),
             name: id(name),
@@ -193,9 +192,9 @@ fn at(place: &str) -> Context<'_> {
     Context { place: Some(place), ..Context::default() }
 }
 
-fn store_in(code: &str, zone: &str) -> Stored {
+fn store_in(code: &str, zone: &str) -> Object {
     let mut object = store("acme", code, true, None);
-    if let Stored::Store(store) = &mut object {
+    if let Object::Store(store) = &mut object {
         Arc::make_mut(store).zone = Some(id(zone));
     }
     object
@@ -380,7 +379,7 @@ fn ac_22_um_9_places_cover_what_is_below_them() {
 #[test]
 fn ac_22_a_permit_where_a_zone_crosses_a_concept_names_the_stores_in_both() {
     let mut scene = Scene::new();
-    scene.put(Stored::Concept(Arc::new(Concept {
+    scene.put(Object::Concept(Arc::new(Concept {
         org: id("acme"),
         code: id("kiosk"),
         name: id("kiosk"),
@@ -390,7 +389,7 @@ fn ac_22_a_permit_where_a_zone_crosses_a_concept_names_the_stores_in_both() {
     })));
     scene.user("ann", &[], &[(&["gift.gift_read"], &["zone:north"])]);
     let user = scene.0.orgs["acme"].users["ann"].clone();
-    scene.put(Stored::User(Arc::new(
+    scene.put(Object::User(Arc::new(
         user.with_more(UserMore { places: ids(&["concept:kiosk"]), ..user.more().clone() }),
     )));
     let asked = Request {
@@ -404,7 +403,7 @@ fn ac_22_a_permit_where_a_zone_crosses_a_concept_names_the_stores_in_both() {
     for number in 0..20_000 {
         let mut object =
             store_in(&format!("s{number:05}"), if number % 2 == 0 { "far-north" } else { "south" });
-        if let (Stored::Store(store), false) = (&mut object, number % 10 == 0) {
+        if let (Object::Store(store), false) = (&mut object, number % 10 == 0) {
             Arc::make_mut(store).concept = Some(id("kiosk"));
         }
         scene.put(object);
@@ -417,9 +416,9 @@ fn ac_22_a_permit_where_a_zone_crosses_a_concept_names_the_stores_in_both() {
 }
 
 /// `GET /both`, which requires both scopes.
-fn endpoint_for_both(scopes: [&str; 2]) -> Stored {
+fn endpoint_for_both(scopes: [&str; 2]) -> Object {
     let mut stored = endpoint("acme", "GET", "/both", None, Class::Data, Level::Read);
-    if let Stored::Endpoint(endpoint) = &mut stored {
+    if let Object::Endpoint(endpoint) = &mut stored {
         let routes = Routes { scopes: ids(&scopes), all_scopes: true, ..Routes::default() };
         Arc::make_mut(endpoint).routes = Some(Arc::new(routes));
     }
@@ -639,7 +638,7 @@ fn ag_37_what_a_user_can_do_names_no_closed_place() {
 fn ag_37_a_remedy_resumes_as_few_places_as_will_do() {
     let mut scene = Scene::new();
     let mut closed = store_in("north-0", "north");
-    if let Stored::Store(store) = &mut closed {
+    if let Object::Store(store) = &mut closed {
         Arc::make_mut(store).active = false;
     }
     scene.put(closed);
@@ -713,7 +712,7 @@ fn ag_36_an_applications_group_is_its_own() {
 #[test]
 fn a_path_is_known_with_the_methods_of_the_platforms_catalogue_too() {
     let mut scene = Scene(empty_state());
-    scene.put(Stored::Platform(Arc::new(catalogue())));
+    scene.put(Object::Platform(Arc::new(catalogue())));
     scene.put(org("acme", true, None));
     scene.put(endpoint("acme", "DELETE", "/ccadmin/v1/sites", None, Class::Data, Level::Write));
     let sentence = explain(

@@ -4,11 +4,10 @@ use std::sync::Arc;
 
 use bailiwick_fixtures::scenes::*;
 use bailiwick_policy::ids::ObjectId;
-use bailiwick_policy::object::{Meta, User, UserType};
+use bailiwick_policy::object::{Attachment, AttachmentValue, Meta, Object, User, UserType};
 use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::report::assumed::any_owner;
 use bailiwick_policy::state::OrgState;
-use bailiwick_policy::stored::{Attachment, AttachmentValue, Stored};
 use bailiwick_policy::temporary_places::{PlaceSource, TemporaryPlace};
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -22,14 +21,14 @@ fn all_places() -> Vec<Place> {
     all
 }
 
-fn temporary_places(user: &str, places: Vec<Place>) -> Stored {
+fn temporary_places(user: &str, places: Vec<Place>) -> Object {
     let source = PlaceSource::Set("desk".parse().unwrap());
     let entries = places
         .into_iter()
         .map(|place| TemporaryPlace { place, source: source.clone(), bounds: Bounds::ALWAYS })
         .collect();
 
-    Stored::from(Attachment {
+    Object::from(Attachment {
         org: "acme".parse().unwrap(),
         target: ObjectId::User("acme".parse().unwrap(), user.parse().unwrap()),
         value: AttachmentValue::TemporaryPlaces(entries),

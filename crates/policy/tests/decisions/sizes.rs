@@ -17,7 +17,6 @@ use bailiwick_policy::permission::{Action, Actions, ModuleGrant};
 use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::platform::{Module, Platform};
 use bailiwick_policy::state::State;
-use bailiwick_policy::stored::Stored;
 use bailiwick_policy::usage::RecentUses;
 
 fn scene() -> State {
@@ -188,7 +187,7 @@ fn an_org_made_again_has_none_of_its_old_stores() {
 fn a_permission_may_be_held_at_very_many_places() {
     let mut state = scene();
     let modules = vec![Module { id: "Desk/Notes".parse().unwrap(), offered: Actions::all() }];
-    state.put(&Stored::Platform(Arc::new(Platform { version: 1, modules, ..Platform::default() })));
+    state.put(&Object::Platform(Arc::new(Platform { version: 1, modules, ..Platform::default() })));
     let code = |at: usize| format!("store-{at}");
     (0..100).for_each(|at| state.put(&store("acme", &code(at), true, None)));
     let (org, name): (OrgCode, Name) = ("acme".parse().unwrap(), "desk".parse().unwrap());
@@ -205,7 +204,7 @@ fn a_permission_may_be_held_at_very_many_places() {
             grants,
             meta: Meta::default(),
         };
-        state.put(&Stored::Set(Arc::new(set)));
+        state.put(&Object::Set(Arc::new(set)));
     }
     let mut index = Index::build(&state);
     for (first, second) in [
@@ -240,7 +239,7 @@ fn a_permission_may_be_held_at_very_many_places() {
         };
         let user =
             user.with_more(UserMore { places: vec![Place::Org], sets, ..UserMore::default() });
-        let changes = play(&mut state, &[Act::Put(Stored::User(Arc::new(user)))]);
+        let changes = play(&mut state, &[Act::Put(Object::User(Arc::new(user)))]);
         index.apply(&state, &changes);
         let sieve = RecentUses::new(3);
         for at in 0..101 {

@@ -17,7 +17,6 @@ use bailiwick_policy::permission::{Action, Actions, ModuleGrant};
 use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::platform::{Module, Platform, PlatformEndpoint, Privilege, PrivilegeKind};
 use bailiwick_policy::state::{OrgState, State};
-use bailiwick_policy::stored::{Attachment, AttachmentValue, Stored};
 use bailiwick_policy::usage::{RecentUses, Used, listed, unknown_kind, used_by};
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -102,12 +101,12 @@ proptest! {
 fn without(state: &State, code: &str, grant: &Used) -> Option<State> {
     let org: &OrgState = state.orgs.get(code)?;
     let object = match grant {
-        Used::Allocation(_, store) => Stored::Store(Arc::new(Store {
+        Used::Allocation(_, store) => Object::Store(Arc::new(Store {
             group: None,
             observe: false,
             ..(**org.stores.get(store)?).clone()
         })),
-        Used::Default(_) => Stored::Org(Arc::new(Org {
+        Used::Default(_) => Object::Org(Arc::new(Org {
             default_group: None,
             default_observe: false,
             ..(*org.org).clone()
@@ -121,18 +120,18 @@ fn without(state: &State, code: &str, grant: &Used) -> Option<State> {
                 cell.levels -= if *level == Level::Read { Levels::R } else { Levels::W };
             }
             Arc::make_mut(&mut group.grants).retain(|cell| !cell.levels.is_empty());
-            Stored::Group(Arc::new(group))
+            Object::Group(Arc::new(group))
         }
-        Used::Wildcard(group) => Stored::Group(Arc::new(Group {
+        Used::Wildcard(group) => Object::Group(Arc::new(Group {
             wildcard: false,
             grants: Arc::default(),
             ..(**org.groups.get(group)?).clone()
         })),
         Used::Open(endpoint) => {
             let endpoint = (**org.endpoints.get(endpoint)?).clone();
-            Stored::Endpoint(Arc::new(Endpoint { routes: None, resource: None, ..endpoint }))
+            Object::Endpoint(Arc::new(Endpoint { routes: None, resource: None, ..endpoint }))
         }
-        Used::Owner(user) => Stored::User(Arc::new(User {
+        Used::Owner(user) => Object::User(Arc::new(User {
             user_type: UserType::Standard,
             more: None,
             ..(**org.users.get(user)?).clone()
@@ -143,13 +142,13 @@ fn without(state: &State, code: &str, grant: &Used) -> Option<State> {
         Used::Control(group, control) => {
             let mut group = (**org.user_groups.get(group)?).clone();
             Arc::make_mut(&mut group.controls).retain(|grant| grant.control != *control);
-            Stored::UserGroup(Arc::new(group))
+            Object::UserGroup(Arc::new(group))
         }
         Used::Scope(control, scope) => {
             let mut control = (**org.controls.get(control)?).clone();
             let canonical = |listed: &ScopeId| bailiwick_policy::scopes::canonical(org, listed);
             Arc::make_mut(&mut control.scopes).retain(|listed| canonical(listed) != *scope);
-            Stored::Control(Arc::new(control))
+            Object::Control(Arc::new(control))
         }
         Used::Set(user, set, place) => edit_user(org, user, |more| {
             for grant in
@@ -185,7 +184,7 @@ fn without(state: &State, code: &str, grant: &Used) -> Option<State> {
             {
                 grant.actions -= Actions::from(permission.action);
             }
-            Stored::Set(Arc::new(set))
+            Object::Set(Arc::new(set))
         }
         Used::UserRole(user, role) => {
             edit_user(org, user, |more| more.roles.retain(|of| of.role != *role))?
@@ -193,27 +192,27 @@ fn without(state: &State, code: &str, grant: &Used) -> Option<State> {
         Used::Right(role, right) => {
             let mut role = (**org.roles.get(role)?).clone();
             Arc::make_mut(&mut role.rights).retain(|of| of != right);
-            Stored::Role(Arc::new(role))
+            Object::Role(Arc::new(role))
         }
         Used::ApplicationRole(application, role) => {
             let mut application = (**org.applications.get(application)?).clone();
             Arc::make_mut(&mut application.roles).retain(|of| of.role != *role);
-            Stored::Application(Arc::new(application))
+            Object::Application(Arc::new(application))
         }
         Used::ApplicationScope(application, scope) => {
             let mut application = (**org.applications.get(application)?).clone();
             let canonical = |listed: &ScopeId| bailiwick_policy::scopes::canonical(org, listed);
             Arc::make_mut(&mut application.scopes).retain(|listed| canonical(listed) != *scope);
-            Stored::Application(Arc::new(application))
+            Object::Application(Arc::new(application))
         }
-        Used::ApplicationGroup(application, _) => Stored::Application(Arc::new(Application {
+        Used::ApplicationGroup(application, _) => Object::Application(Arc::new(Application {
             group: None,
             ..(**org.applications.get(application)?).clone()
         })),
         Used::User(user) => {
-            Stored::User(Arc::new(User { active: false, ..(**org.users.get(user)?).clone() }))
+            Object::User(Arc::new(User { active: false, ..(**org.users.get(user)?).clone() }))
         }
-        Used::Application(application) => Stored::Application(Arc::new(Application {
+        Used::Application(application) => Object::Application(Arc::new(Application {
             active: false,
             ..(**org.applications.get(application)?).clone()
         })),
@@ -255,11 +254,11 @@ fn falls(used: &BTreeSet<Used>, kind: &str, subject: Subject<'_>) -> bool {
     }
 }
 
-fn edit_user(org: &OrgState, user: &UserId, edit: impl FnOnce(&mut UserMore)) -> Option<Stored> {
+fn edit_user(org: &OrgState, user: &UserId, edit: impl FnOnce(&mut UserMore)) -> Option<Object> {
     let user = org.users.get(user)?;
     let mut more = user.more().clone();
     edit(&mut more);
-    Some(Stored::User(Arc::new(user.with_more(more))))
+    Some(Object::User(Arc::new(user.with_more(more))))
 }
 
 /// Revokes all grants of one kind that a permit rests on. After that the permit rests on none of
@@ -473,13 +472,13 @@ fn acme_with_overlapping_grants() -> State {
     let name: Name = "desk".parse().unwrap();
     let meta = Meta::default();
     let mut state = acme();
-    state.put(&Stored::Platform(Arc::new(platform_with_two_privileges())));
+    state.put(&Object::Platform(Arc::new(platform_with_two_privileges())));
 
     let grants = Arc::new(vec![ModuleGrant {
         module: "Desk/Notes".parse().unwrap(),
         actions: Actions::all(),
     }]);
-    state.put(&Stored::Set(Arc::new(PermissionSet {
+    state.put(&Object::Set(Arc::new(PermissionSet {
         org: org.clone(),
         id: "desk".parse().unwrap(),
         name: name.clone(),
@@ -499,10 +498,10 @@ fn acme_with_overlapping_grants() -> State {
         meta: meta.clone(),
         more: None,
     };
-    state.put(&Stored::User(Arc::new(bob.with_more(more))));
+    state.put(&Object::User(Arc::new(bob.with_more(more))));
 
     let rights = Arc::new(vec!["p1".parse().unwrap(), "p2".parse().unwrap()]);
-    state.put(&Stored::Role(Arc::new(Role {
+    state.put(&Object::Role(Arc::new(Role {
         org: org.clone(),
         id: "both".parse().unwrap(),
         name: name.clone(),
@@ -511,7 +510,7 @@ fn acme_with_overlapping_grants() -> State {
         meta: meta.clone(),
     })));
     let roles = Arc::new(vec![RoleGrant { role: "both".parse().unwrap(), bounds: Bounds::ALWAYS }]);
-    state.put(&Stored::Application(Arc::new(Application {
+    state.put(&Object::Application(Arc::new(Application {
         org,
         id: "erp".parse().unwrap(),
         name,
@@ -594,14 +593,14 @@ fn a_key_is_used_by_the_calls_that_need_one() {
         ("acme".parse().unwrap(), "erp".parse().unwrap(), Meta::default());
     let (erp, scope): (ApplicationId, ScopeId) =
         ("erp".parse().unwrap(), "order.export".parse().unwrap());
-    state.put(&Stored::Scope(Arc::new(Scope {
+    state.put(&Object::Scope(Arc::new(Scope {
         org: org.clone(),
         id: scope.clone(),
         description: "".into(),
         own: false,
         meta: meta.clone(),
     })));
-    state.put(&Stored::Application(Arc::new(Application {
+    state.put(&Object::Application(Arc::new(Application {
         org: org.clone(),
         id: erp.clone(),
         name: name.clone(),
@@ -626,7 +625,7 @@ fn a_key_is_used_by_the_calls_that_need_one() {
         meta,
         bounds: Bounds::ALWAYS,
     };
-    state.put(&Stored::Credential(Arc::new(key)));
+    state.put(&Object::Credential(Arc::new(key)));
     let (index, recent_uses) = (Index::build(&state), RecentUses::new(1));
     let ask = |by_token| {
         let call = Request::call("acme", Subject::Application("erp"), "", "");

@@ -14,12 +14,13 @@ use bailiwick_policy::decide::request::{Ask, Context, Decision, EntityAction, Re
 use bailiwick_policy::entitlements::entitlements;
 use bailiwick_policy::ids::*;
 use bailiwick_policy::limits::{MEMBER_SCOPES_AVERAGE_MAX, MEMBER_SCOPES_MAX, REVERT_CHANGES_MAX};
-use bailiwick_policy::object::{Audience, Control, SetGrant, User, UserGroup, UserMore, UserType};
+use bailiwick_policy::object::{
+    Audience, Control, Object, SetGrant, User, UserGroup, UserMore, UserType,
+};
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::platform::ScopeLevel;
 use bailiwick_policy::scopes;
-use bailiwick_policy::stored::Stored;
 
 /// Creates a scope that covers only what is one's own.
 pub fn create_own_scope(scope: &str) -> Command {
@@ -392,7 +393,7 @@ fn ac_11_a_scope_that_the_platform_dropped_is_inert_until_the_control_is_edited(
     let mut platform = (*world.state.platform).clone();
     platform.version += 1;
     platform.scopes.retain(|scope| scope.id.as_str() != "brand.brand_read");
-    world.state.put(&Stored::Platform(platform.into()));
+    world.state.put(&Object::Platform(platform.into()));
     assert_eq!(may(&world, "user:eve", "brand.brand_read"), Reason::ScopeMissing);
     assert_eq!(may(&world, "user:eve", "label.label_read"), Reason::PermitScope);
     assert_eq!(
@@ -591,7 +592,7 @@ fn what_no_undo_could_give_back_is_not_removed_by_force() {
             user_type: UserType::Standard,
             ..ann.with_more(more)
         };
-        world.state.put(&Stored::User(user.into()));
+        world.state.put(&Object::User(user.into()));
     }
     let removal =
         || bailiwick_fixtures::people::forced(bailiwick_fixtures::people::set_id("clerk"));
@@ -691,7 +692,7 @@ fn a_control_that_the_platform_dropped_can_be_taken_away() {
     let mut platform = (*world.state.platform).clone();
     platform.version += 1;
     platform.controls.clear();
-    world.state.put(&Stored::Platform(platform.into()));
+    world.state.put(&Object::Platform(platform.into()));
     assert_eq!(world.no(give("Sellers", &["ORDERS_VIEWER"])), RejectionCode::ControlUnknown);
     world.ok(controls("Sellers", Verb::Remove, vec![Assign::new("ORDERS_VIEWER")]));
     assert!(group(&world, "sellers").controls.is_empty());

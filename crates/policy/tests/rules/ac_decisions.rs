@@ -11,12 +11,11 @@ use bailiwick_policy::decide::request::{
 };
 use bailiwick_policy::entitlements::entitlements;
 use bailiwick_policy::ids::*;
-use bailiwick_policy::object::{Audience, User};
+use bailiwick_policy::object::{Audience, Object, User};
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::place::Place;
 use bailiwick_policy::scopes;
 use bailiwick_policy::scopes::HeldScope;
-use bailiwick_policy::stored::Stored;
 
 use crate::ac::*;
 
@@ -194,7 +193,7 @@ fn ac_12_reports_agree_with_checks_if_the_catalogue_lacks_the_levels_in_between(
     platform.version += 1;
     let between = ["order.order_read", "order.order_manageOwn"];
     platform.scopes.retain(|scope| !between.contains(&scope.id.as_str()));
-    world.state.put(&Stored::Platform(platform.into()));
+    world.state.put(&Object::Platform(platform.into()));
     assert_eq!(may(&world, "user:eve", "order.order_readOwn"), Reason::PermitScope);
     let org = world.acme_state();
     let held = scopes::of_user(&world.state, org, &org.users["eve"]);
@@ -524,7 +523,7 @@ fn ac_22_places_unite_over_groups_and_meet_with_the_users_own() {
     let mut more = world.acme_state().users["eve"].more().clone();
     more.places = vec![Place::Zone(id("fr"))];
     let eve: User = world.acme_state().users["eve"].with_more(more);
-    world.state.put(&Stored::User(eve.into()));
+    world.state.put(&Object::User(eve.into()));
     assert_eq!(where_to(&world, read), ["zone:fr"], "UM-2: their own places bound all of it");
     assert_eq!(
         entity(&world, "order", EntityAction::Read, at("zone:de")).reason,

@@ -253,7 +253,7 @@ fn app_4_the_type_of_an_application_never_changes() {
     );
     // An undo doesn't change it either.
     let Command::Revert { of, mut changes } = undo(&row) else { unreachable!("an undoing") };
-    if let Some(Stored::Application(forged)) = &mut changes[0].after {
+    if let Some(Object::Application(forged)) = &mut changes[0].after {
         std::sync::Arc::make_mut(forged).kind = ApplicationType::Application;
     }
     assert_eq!(world.no(Command::Revert { of, changes }), RejectionCode::WrongKind);

@@ -13,14 +13,14 @@ use bailiwick_policy::authority::visibility::visible;
 use bailiwick_policy::command::{Command, Field, PutMode, StoreRow, UserRow, Verb};
 use bailiwick_policy::condition::parse_all;
 use bailiwick_policy::ids::{ObjectId, Revision};
-use bailiwick_policy::object::{Meta, Tombstone, UserType};
+use bailiwick_policy::object::{
+    Attachment, AttachmentEdit, AttachmentKind, AttachmentValue, Delta, Meta, Object, Tombstone,
+    UserType,
+};
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::platform::ScopeLevel;
 use bailiwick_policy::scopes::generated;
 use bailiwick_policy::state::State;
-use bailiwick_policy::stored::{
-    Attachment, AttachmentEdit, AttachmentKind, AttachmentValue, Delta, Stored,
-};
 
 fn set(target: ObjectId, value: AttachmentValue) -> Command {
     compound(Vec::new(), vec![AttachmentEdit::Set { target, value }])
@@ -242,7 +242,7 @@ fn a_malformed_record_is_not_stored() {
     let created = world.ok_row(identify(user_id("sam"), "x")).changes.remove(0).after;
     let forged = |what: String| {
         let record = Tombstone { org: id("acme"), what: what.into(), meta: Meta::default() };
-        Delta { before: created.clone(), after: Some(Stored::Tombstone(Arc::new(record))) }
+        Delta { before: created.clone(), after: Some(Object::Tombstone(Arc::new(record))) }
     };
     for value in ["{", r#"{ "external_id": "y" }"#, r#""service_account""#] {
         let change = forged(format!("attachment:external-id:user:sam\n{value}"));

@@ -9,8 +9,8 @@ use bailiwick_policy::decide::{PolicyView, decide};
 use bailiwick_policy::document::{BadDocument, Document};
 use bailiwick_policy::follower::Follower;
 use bailiwick_policy::ids::ObjectId;
+use bailiwick_policy::object::{AttachmentEdit, AttachmentValue};
 use bailiwick_policy::report::lint;
-use bailiwick_policy::stored::{AttachmentEdit, AttachmentValue};
 use serde_json::{Value as Json, json};
 
 use crate::conditions::apply;

@@ -14,7 +14,6 @@ use bailiwick_policy::ids::{ObjectId, UserGroupId};
 use bailiwick_policy::object::*;
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::state::State;
-use bailiwick_policy::stored::{Delta, Stored};
 use bailiwick_testkit::random::SeededRng;
 
 use crate::histories;
@@ -127,7 +126,7 @@ fn ceiling(
         more.groups.sort();
 
         let user = User { user_type, active: !suspended.contains(&target), ..(**user).clone() };
-        ceiling.put(&Stored::User(user.with_more(more).into()));
+        ceiling.put(&Object::User(user.with_more(more).into()));
     }
     ceiling
 }
@@ -245,7 +244,7 @@ fn track_suspensions(suspended: &mut BTreeSet<ObjectId>, command: &Command, stat
         // A user whom the directory has deactivated stays inactive when their suspension is undone,
         // so only the link shows the difference.
         (Command::Revert { .. }, _) => org.attachments.link(target).is_none_or(|it| it.suspended),
-        (_, Some(Stored::User(user))) => !user.active,
+        (_, Some(Object::User(user))) => !user.active,
         _removed => false,
     });
 }

@@ -12,12 +12,11 @@ use bailiwick_policy::erasure::Redactor;
 use bailiwick_policy::execute::execute_with;
 use bailiwick_policy::ids::{ObjectId, Revision, Tick};
 use bailiwick_policy::mutation::Mutation;
-use bailiwick_policy::object::{CredentialKind, Profile, UserType};
+use bailiwick_policy::object::{CredentialKind, Delta, Object, Profile, UserType};
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::plan::plan_submission;
 use bailiwick_policy::report::reviews::{ItemFilter, review_page};
 use bailiwick_policy::review::{ReviewCommand, SeenRight, Verdict};
-use bailiwick_policy::stored::{Delta, Stored};
 use bailiwick_policy::version::ClusterVersion;
 
 const PERSONAL: [&str; 5] = ["jzeb", "Zebedee", "jane@acme.example", "+441915550123", "00u7jz"];
@@ -185,10 +184,10 @@ fn um_28_an_erasure_can_be_neither_undone_nor_forged() {
     world.ok(remove(user_id("jzeb")));
     let row = world.ok_row(erase("jzeb"));
     assert_eq!(world.no(undo(&row)), RejectionCode::NotUndoable);
-    let Some(Stored::Erasure(marker)) = &row.changes[1].after else { panic!("{row:?}") };
+    let Some(Object::Erasure(marker)) = &row.changes[1].after else { panic!("{row:?}") };
     let mut forged = (**marker).clone();
     forged.pseudonym = id("ann");
-    let changes = vec![Delta { before: None, after: Some(Stored::Erasure(forged.into())) }];
+    let changes = vec![Delta { before: None, after: Some(Object::Erasure(forged.into())) }];
     let revert = Command::Revert { of: Revision(1), changes: changes.clone() };
     assert_eq!(world.no(revert), RejectionCode::NotUndoable);
     assert_eq!(world.no(Command::Apply { org: id("acme"), changes }), RejectionCode::WrongKind);

@@ -14,6 +14,7 @@ use bailiwick_policy::follower;
 use bailiwick_policy::follower::Follower;
 use bailiwick_policy::ids::{ObjectId, Tick};
 use bailiwick_policy::mutation::Mutation;
+use bailiwick_policy::object::{AttachmentEdit, AttachmentKind, AttachmentValue, Delta};
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::permission::Action;
 use bailiwick_policy::plan::plan;
@@ -21,7 +22,6 @@ use bailiwick_policy::report::fleet;
 use bailiwick_policy::report::fleet::{Contact, Contacts, FollowerStatus, OldCopy, Standing};
 use bailiwick_policy::report::projection::{Part, Projector, assemble};
 use bailiwick_policy::state::State;
-use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, AttachmentValue, Delta};
 use serde_json::json;
 
 use crate::conditions::apply;

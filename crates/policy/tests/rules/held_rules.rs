@@ -16,11 +16,10 @@ use bailiwick_policy::decide::{decide, evaluate};
 use bailiwick_policy::explain::{Explanation, explain, explain_selected};
 use bailiwick_policy::index::Index;
 use bailiwick_policy::model::access_rule::RuleTerms;
-use bailiwick_policy::object::Audience;
+use bailiwick_policy::object::{Audience, Delta};
 use bailiwick_policy::permission::Action;
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::scopes;
-use bailiwick_policy::stored::Delta;
 use bailiwick_policy::usage::{Used, listed, used_by};
 
 const TILL: Ask<'static> = Ask::Rule { rule: "till" };

@@ -25,7 +25,6 @@ use bailiwick_policy::outcome::{AuditRow, Outcome};
 use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::plan::RULES;
 use bailiwick_policy::state::State;
-use bailiwick_policy::stored::{Delta, Stored};
 use bailiwick_policy::temporary_places::settled;
 use bailiwick_testkit::random::SeededRng;
 use sha2::{Digest, Sha256};
@@ -139,7 +138,7 @@ pub fn acme() -> World {
     platform.endpoints.clear();
     platform.scopes.retain(|scope| ["order", "wish"].contains(&scope.domain.as_str()));
     platform.domains.retain(|domain| ["order", "wish"].contains(&domain.id.as_str()));
-    world.state.put(&Stored::Platform(platform.into()));
+    world.state.put(&Object::Platform(platform.into()));
     world
 }
 
@@ -177,7 +176,7 @@ fn at_moment(state: &State, clock: Tick) -> State {
     for user in org.users.values() {
         let temporary = org.temporary_places(&user.id);
         if !temporary.is_empty() {
-            later.put(&Stored::User(settled(user, temporary, clock).0.into()));
+            later.put(&Object::User(settled(user, temporary, clock).0.into()));
         }
     }
     later
@@ -264,12 +263,12 @@ pub const QUESTIONS: usize = SCOPED + PERMISSIONS.len() + CALLS.len();
 
 /// The zones and concepts that stores, zones and concepts are moved to.
 fn entered(changes: &[Delta]) -> Vec<Place> {
-    let sites = |object: &Option<Stored>| match object {
-        Some(Stored::Store(store)) => {
+    let sites = |object: &Option<Object>| match object {
+        Some(Object::Store(store)) => {
             [store.zone.clone().map(Place::Zone), store.concept.clone().map(Place::Concept)]
         }
-        Some(Stored::Zone(zone)) => [zone.parent.clone().map(Place::Zone), None],
-        Some(Stored::Concept(concept)) => [concept.parent.clone().map(Place::Concept), None],
+        Some(Object::Zone(zone)) => [zone.parent.clone().map(Place::Zone), None],
+        Some(Object::Concept(concept)) => [concept.parent.clone().map(Place::Concept), None],
         _elsewhere => [None, None],
     };
     let come = |change: &Delta| {
@@ -288,7 +287,7 @@ fn entered(changes: &[Delta]) -> Vec<Place> {
 pub fn with_stores_open(state: &State) -> State {
     let mut open = state.clone();
     for store in state.orgs["acme"].stores.values().filter(|store| !store.active) {
-        open.put(&Stored::Store(Store { active: true, ..(**store).clone() }.into()));
+        open.put(&Object::Store(Store { active: true, ..(**store).clone() }.into()));
     }
     open
 }
@@ -333,7 +332,7 @@ pub fn fault_with(
         return None;
     }
     let rights = Administrator::find(before, actor)?;
-    let of_actor = [Delta { before: None, after: Some(Stored::User(rights.user.clone().into())) }];
+    let of_actor = [Delta { before: None, after: Some(Object::User(rights.user.clone().into())) }];
     let access_in = |state: &State| access(&with_stores_open(state), &moments, &of_actor);
     let own = LazyCell::new(|| access_in(before));
     let as_member = LazyCell::new(|| access_in(assigner.map_or(before, |it| &it.as_member)));
@@ -345,7 +344,7 @@ pub fn fault_with(
     // A moved store comes within the reach of people at its new place. The actor needs a right
     // there.
     let is_place = |change: &Delta| {
-        matches!(change.after, Some(Stored::Store(_) | Stored::Zone(_) | Stored::Concept(_)))
+        matches!(change.after, Some(Object::Store(_) | Object::Zone(_) | Object::Concept(_)))
     };
     let moves = changes.iter().any(is_place)
         && entered(changes).iter().all(|place| rights.administers(place));
@@ -599,7 +598,7 @@ fn draw_forged_undo(rng: &mut SeededRng, world: &World) -> Command {
     };
     let given = UserGroup { controls: vec![grant].into(), ..(*group).clone() };
 
-    let objects = [Stored::Control(filled.into()), Stored::UserGroup(given.into())];
+    let objects = [Object::Control(filled.into()), Object::UserGroup(given.into())];
     let changes =
         objects.map(|after| Delta { before: world.state.get(&after.id()), after: Some(after) });
     Command::Revert { of: Revision(1), changes: changes.to_vec() }
@@ -638,7 +637,7 @@ fn play(mut world: World, seed: u64, steps: usize) -> (usize, Vec<AuditRow>) {
         }
         let Some(row) = executed.row else { continue };
         if is_delegated(&before, actor)
-            && !matches!(row.changes.as_slice(), [Delta { after: Some(Stored::Proposal(_)), .. }])
+            && !matches!(row.changes.as_slice(), [Delta { after: Some(Object::Proposal(_)), .. }])
         {
             judged += 1;
             if let Some(fault) = fault(&before, &world.state, actor, &row.changes) {

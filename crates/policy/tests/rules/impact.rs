@@ -12,10 +12,10 @@ use bailiwick_policy::decide::evaluate::MatchedEndpoint;
 use bailiwick_policy::decide::request::{Reason, Request, Subject, Verdict};
 use bailiwick_policy::ids::*;
 use bailiwick_policy::impact::{Impact, impact};
+use bailiwick_policy::object::Delta;
 use bailiwick_policy::outcome::Outcome;
 use bailiwick_policy::preview::preview;
 use bailiwick_policy::state::State;
-use bailiwick_policy::stored::Delta;
 use bailiwick_testkit::answers::reached;
 use proptest::prelude::*;
 

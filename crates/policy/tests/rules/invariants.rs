@@ -4,11 +4,11 @@ use bailiwick_fixtures::sequences::{play, steps, world};
 use bailiwick_fixtures::world::*;
 use bailiwick_policy::execute::execute;
 use bailiwick_policy::ids::*;
+use bailiwick_policy::object::Delta;
 use bailiwick_policy::outcome::Outcome;
 use bailiwick_policy::plan::plan;
 use bailiwick_policy::preview::preview;
 use bailiwick_policy::state::{GROUP, State};
-use bailiwick_policy::stored::Delta;
 use proptest::prelude::*;
 
 /// Compares everything that decisions and lists read, including derived data, times and authors.

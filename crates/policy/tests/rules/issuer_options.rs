@@ -8,8 +8,8 @@ use bailiwick_policy::document::{BadDocument, Document};
 use bailiwick_policy::issuer::EmailVerification::{Assumed, Required, Vouched};
 use bailiwick_policy::issuer::*;
 use bailiwick_policy::lint::issuers as lint;
+use bailiwick_policy::object::Delta;
 use bailiwick_policy::outcome::RejectionCode;
-use bailiwick_policy::stored::Delta;
 use serde_json::{Value, json};
 
 use crate::app::set_platform;

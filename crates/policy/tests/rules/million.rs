@@ -12,11 +12,11 @@ use bailiwick_policy::explain::explain;
 use bailiwick_policy::ids::*;
 use bailiwick_policy::impact::Impact;
 use bailiwick_policy::index::{Index, decide};
+use bailiwick_policy::object::{Delta, Object};
 use bailiwick_policy::outcome::Outcome;
 use bailiwick_policy::path::example;
 use bailiwick_policy::preview::preview;
 use bailiwick_policy::state::State;
-use bailiwick_policy::stored::{Delta, Stored};
 use proptest::strategy::{Strategy, ValueTree};
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
 
@@ -214,5 +214,5 @@ impl Run {
 
 fn changes_catalogue(change: &Delta) -> bool {
     let object = change.after.as_ref().or(change.before.as_ref());
-    matches!(object, Some(Stored::Endpoint(_) | Stored::Resource(_)))
+    matches!(object, Some(Object::Endpoint(_) | Object::Resource(_)))
 }

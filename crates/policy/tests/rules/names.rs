@@ -12,7 +12,6 @@ use bailiwick_policy::name::Name;
 use bailiwick_policy::object::*;
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::state::{EMAIL, GROUP, State};
-use bailiwick_policy::stored::{Delta, Stored};
 use serde_json::json;
 
 use crate::conditions::apply;
@@ -186,7 +185,7 @@ fn ag_9_nothing_gets_a_name_that_shows_nothing() {
             },
             Command::Apply {
                 org: id("acme"),
-                changes: vec![Delta { before: None, after: Some(Stored::Group(group.into())) }],
+                changes: vec![Delta { before: None, after: Some(Object::Group(group.into())) }],
             },
         ];
         for command in commands {
@@ -200,9 +199,9 @@ fn ag_9_nothing_gets_a_name_that_shows_nothing() {
     }
 }
 
-fn old_group(world: &World, id_: &str, name: &str) -> Stored {
+fn old_group(world: &World, id_: &str, name: &str) -> Object {
     let group = (**world.group("POS")).clone();
-    Stored::Group(Arc::new(Group {
+    Object::Group(Arc::new(Group {
         id: id(id_),
         name: id(name),
         kind: GroupKind::Custom,
@@ -275,7 +274,7 @@ fn ag_9_of_two_addresses_of_old_neither_is_lost() {
     let user = |name: &str, email: &str| {
         let ann = world.acme_state().users.get("ann").expect("ann").clone();
         let more = UserMore { email: Some(email.into()), ..UserMore::default() };
-        Stored::User(Arc::new(User {
+        Object::User(Arc::new(User {
             id: id(name),
             user_type: UserType::Owner,
             ..ann.with_more(more)

@@ -9,7 +9,6 @@ use bailiwick_policy::decide::request::Reason;
 use bailiwick_policy::lint;
 use bailiwick_policy::object::*;
 use bailiwick_policy::outcome::RejectionCode;
-use bailiwick_policy::stored::Stored;
 use bailiwick_policy::whoami::{Origin, whoami};
 
 use crate::app::*;
@@ -307,9 +306,9 @@ fn nobody_gets_a_new_bundle_by_the_id_of_one_that_the_catalogue_dropped() {
     // A file can't give it that id either.
     let mut forged = (*world.acme_state().sets[&new]).clone();
     forged.id = old;
-    let changes = vec![bailiwick_policy::stored::Delta {
+    let changes = vec![bailiwick_policy::object::Delta {
         before: None,
-        after: Some(Stored::Set(forged.into())),
+        after: Some(Object::Set(forged.into())),
     }];
     assert_eq!(world.no(Command::Apply { org: id("acme"), changes }), RejectionCode::NameTaken);
 }

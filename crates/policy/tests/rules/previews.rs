@@ -10,12 +10,12 @@ use bailiwick_policy::command::*;
 use bailiwick_policy::document::Document;
 use bailiwick_policy::execute::execute;
 use bailiwick_policy::ids::*;
+use bailiwick_policy::object::Object;
 use bailiwick_policy::outcome::{AuditRow, Outcome};
 use bailiwick_policy::permission::ModuleGrant;
 use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::preview::preview;
 use bailiwick_policy::state::State;
-use bailiwick_policy::stored::Stored;
 use bailiwick_testkit::answers::check_impact;
 use proptest::collection::vec;
 use proptest::option;
@@ -238,7 +238,7 @@ fn begin() -> World {
     platform.modules.retain(|module| MODULES.contains(&module.id.as_str()));
     platform.scopes.retain(|scope| ["order", "site"].contains(&scope.domain.as_str()));
     platform.domains.retain(|domain| ["order", "site"].contains(&domain.id.as_str()));
-    world.state.put(&Stored::Platform(platform.into()));
+    world.state.put(&Object::Platform(platform.into()));
     world
 }
 

@@ -7,10 +7,10 @@ use bailiwick_fixtures::world::*;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::exclusion::Exclusion;
 use bailiwick_policy::ids::ObjectId;
+use bailiwick_policy::object::{AttachmentEdit, AttachmentKind, AttachmentValue};
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::report::audit::restores;
 use bailiwick_policy::schedule::ScheduleId;
-use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, AttachmentValue};
 use serde_json::json;
 
 use crate::conditions::apply;

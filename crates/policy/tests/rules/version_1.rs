@@ -7,10 +7,9 @@ use bailiwick_fixtures::proposals::{propose, two_owners};
 use bailiwick_fixtures::world::*;
 use bailiwick_policy::command::{Actor, Command, PutMode};
 use bailiwick_policy::limits::{PROPOSALS_MAX, REQUESTS_OF_USER_MAX};
-use bailiwick_policy::object::{CredentialKind, User};
+use bailiwick_policy::object::{CredentialKind, Object, User};
 use bailiwick_policy::outcome::{Code, Outcome, RejectionCode};
 use bailiwick_policy::sign_in::RESCUE_ACTOR_PREFIX;
-use bailiwick_policy::stored::Stored;
 
 /// The same cluster at version 1, and at the current version.
 fn both(world: World) -> [World; 2] {
@@ -49,7 +48,7 @@ fn a_node_cannot_create_an_operator_under_its_own_name() {
 fn every_change_of_a_user_needs_an_active_owner() {
     let mut world = World::orgs();
     let suspended = User { active: false, ..User::clone(&world.acme_state().users["ann"]) };
-    world.state.put(&Stored::User(suspended.into()));
+    world.state.put(&Object::User(suspended.into()));
 
     let hire = put_users(PutMode::Create, vec![user_row("kim", &["org"])]);
     let codes = rejections(world, &operator(), &hire);

@@ -9,11 +9,10 @@ use bailiwick_policy::authority::visibility::without_issuer_hosts;
 use bailiwick_policy::decide::request::Reason;
 use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
 use bailiwick_policy::impact::impact;
-use bailiwick_policy::object::Meta;
+use bailiwick_policy::object::{Delta, Meta, Object};
 use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::report::cancel;
 use bailiwick_policy::state::State;
-use bailiwick_policy::stored::{Delta, Stored};
 use bailiwick_rpc::api::DiffReply;
 use bailiwick_rpc::call::DiffRequest;
 
@@ -135,7 +134,7 @@ fn merge_changes(
 
 /// Whether the two sides differ in more than who modified them and when.
 fn differs(change: &Delta) -> bool {
-    let without_meta = |object: &Option<Stored>| {
+    let without_meta = |object: &Option<Object>| {
         object.clone().map(|mut object| {
             *object.meta_mut() = Meta::default();
             object

@@ -3,8 +3,8 @@
 
 use bailiwick_pdp::Error;
 use bailiwick_policy::ids::{ObjectId, Revision};
+use bailiwick_policy::object::Object;
 use bailiwick_policy::outcome::AuditRow;
-use bailiwick_policy::stored::Stored;
 
 use super::{AuditLog, AuditPage, AuditSubject, Order};
 
@@ -19,7 +19,7 @@ struct Restore {
 impl Restore {
     fn find_in(row: &AuditRow) -> Option<Self> {
         row.changes.iter().find_map(|change| match (&change.before, &change.after) {
-            (Some(Stored::Cluster(before)), Some(Stored::Cluster(after)))
+            (Some(Object::Cluster(before)), Some(Object::Cluster(after)))
                 if before.incarnation != after.incarnation =>
             {
                 let before = before.incarnation;

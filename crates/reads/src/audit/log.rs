@@ -3,9 +3,9 @@
 use bailiwick_pdp::Error;
 use bailiwick_policy::command::Actor;
 use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
+use bailiwick_policy::object::Delta;
 use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::report::relations::{changes_group_sets, related_objects};
-use bailiwick_policy::stored::Delta;
 
 /// Entries that are read as the iterator reaches them, because one can take megabytes.
 pub type AuditRows<'a> = Box<dyn Iterator<Item = Result<AuditRow, Error>> + 'a>;

@@ -13,8 +13,8 @@ mod search;
 use bailiwick_pdp::Error;
 use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
 use bailiwick_policy::mutation::EntryKind;
+use bailiwick_policy::object::Delta;
 use bailiwick_policy::outcome::AuditRow;
-use bailiwick_policy::stored::Delta;
 use bailiwick_rpc::api::At;
 
 pub use entry::{entry, inverse};
@@ -96,14 +96,13 @@ mod tests {
 
     use bailiwick_policy::command::Actor;
     use bailiwick_policy::ids::{RequestId, Tick};
-    use bailiwick_policy::object::{Meta, Zone};
-    use bailiwick_policy::stored::Stored;
+    use bailiwick_policy::object::{Meta, Object, Zone};
 
     use super::*;
 
-    pub(super) fn zone(name: &str, by: &str) -> Stored {
+    pub(super) fn zone(name: &str, by: &str) -> Object {
         let meta = Meta { updated_by: by.into(), ..Meta::default() };
-        Stored::Zone(Arc::new(Zone {
+        Object::Zone(Arc::new(Zone {
             org: "acme".parse().unwrap(),
             code: "north".parse().unwrap(),
             name: name.parse().unwrap(),
@@ -128,14 +127,14 @@ mod tests {
         }
     }
 
-    pub(super) fn change(before: Option<Stored>, after: Option<Stored>) -> Vec<Delta> {
+    pub(super) fn change(before: Option<Object>, after: Option<Object>) -> Vec<Delta> {
         vec![Delta { before, after }]
     }
 
     #[test]
     fn cluster_entries_are_restricted_to_an_organisations_changes() {
         let org: OrgCode = "acme".parse().unwrap();
-        let platform = change(None, Some(Stored::Platform(Arc::default())));
+        let platform = change(None, Some(Object::Platform(Arc::default())));
         let ours = change(None, Some(zone("N", "the cluster")));
         let seen = |of: Option<&str>, command: &str, changes: Vec<Delta>| {
             restrict_to_org(AuditRow { command: command.into(), ..row(1, of, changes) }, &org)

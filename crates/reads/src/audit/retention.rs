@@ -3,8 +3,8 @@
 use bailiwick_pdp::Error;
 use bailiwick_policy::audit_retention::AuditRetention;
 use bailiwick_policy::ids::{Revision, Tick};
+use bailiwick_policy::object::Object;
 use bailiwick_policy::outcome::AuditRow;
-use bailiwick_policy::stored::Stored;
 use bailiwick_rpc::api::At;
 use bailiwick_rpc::call::{HistoryStartRequest, RetentionReply, RetentionRequest};
 
@@ -57,7 +57,7 @@ pub(crate) fn history_start(audit: &dyn AuditLog) -> Result<Option<Tick>, Error>
 /// If an entry pruned the log up to `floor`, returns a time that all deleted entries precede.
 fn pruning_cutoff(row: &AuditRow, floor: Revision) -> Option<Tick> {
     let change = row.changes.first()?;
-    let (Some(Stored::AuditRetention(old)), Some(Stored::AuditRetention(new))) =
+    let (Some(Object::AuditRetention(old)), Some(Object::AuditRetention(new))) =
         (&change.before, &change.after)
     else {
         return None;

@@ -10,12 +10,12 @@ use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::ids::{CredentialId, ObjectId, OrgCode, Revision, Tick};
 use bailiwick_policy::model::local_limits::written_changes;
 use bailiwick_policy::name::{SEARCH_OR, fold};
+use bailiwick_policy::object::{Delta, Object};
 use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::report::attachments::attachment_ids;
 use bailiwick_policy::report::history::audit_part;
 use bailiwick_policy::report::relations::{ObjectHistory, related_objects};
 use bailiwick_policy::state::State;
-use bailiwick_policy::stored::{Delta, Stored};
 use bailiwick_rpc::api::*;
 
 use super::entry::find_undo;
@@ -315,9 +315,9 @@ struct Found {
 fn refers_to(change: &Delta, text: &str) -> bool {
     let has_text = |field: &str| fold(field).contains(text);
     let is_named = match change.object() {
-        Some(Stored::User(user)) => has_text(user.name.as_str()),
-        Some(Stored::Store(store)) => has_text(store.name.as_str()),
-        Some(Stored::Rule(rule)) => has_text(&rule.terms.allow.to_string()),
+        Some(Object::User(user)) => has_text(user.name.as_str()),
+        Some(Object::Store(store)) => has_text(store.name.as_str()),
+        Some(Object::Rule(rule)) => has_text(&rule.terms.allow.to_string()),
         _ => false,
     };
 

@@ -7,9 +7,9 @@ use bailiwick_policy::ids::{OrgCode, Revision};
 use bailiwick_policy::impact::counted;
 use bailiwick_policy::limits::EXAMPLES_MAX;
 use bailiwick_policy::moment::moment;
+use bailiwick_policy::object::Delta;
 use bailiwick_policy::report::fleet::{self, FollowerRow};
 use bailiwick_policy::state::State;
-use bailiwick_policy::stored::Delta;
 use bailiwick_rpc::api::At;
 use bailiwick_rpc::call::{FollowersReply, UndeliveredRequest};
 

@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 
 use bailiwick_pdp::Error;
 use bailiwick_policy::ids::{CredentialId, ObjectId, OrgCode};
+use bailiwick_policy::object::Object;
 use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::report::fleet::FollowerRow;
 use bailiwick_policy::report::projection::Projector;
 use bailiwick_policy::state::State;
-use bailiwick_policy::stored::Stored;
 
 use crate::audit::{AuditLog, AuditPage, Order, subjects_of};
 
@@ -76,5 +76,5 @@ fn copied_objects(state: &State, org: &OrgCode, follower: &CredentialId) -> BTre
     let Some(settings) = org.attachments.followers().get(follower) else { return BTreeSet::new() };
 
     let part = Projector::new(state, org).local(settings).redact();
-    part.objects.iter().map(Stored::id).collect()
+    part.objects.iter().map(Object::id).collect()
 }

@@ -113,10 +113,9 @@ impl PartialEq for Side {
 #[cfg(test)]
 mod tests {
     use bailiwick_policy::ids::ObjectId;
-    use bailiwick_policy::object::{CredentialKind, Meta, Org, User, UserType};
+    use bailiwick_policy::object::{CredentialKind, Meta, Object, Org, User, UserType};
     use bailiwick_policy::report::matrix::MatrixKind;
     use bailiwick_policy::state::State;
-    use bailiwick_policy::stored::Stored;
 
     use super::*;
 
@@ -127,7 +126,7 @@ mod tests {
     /// An organisation whose users need more than one window.
     fn large_org() -> State {
         let mut state = State::default();
-        state.put(&Stored::Org(Arc::new(Org {
+        state.put(&Object::Org(Arc::new(Org {
             org: acme(),
             name: "Acme".parse().unwrap(),
             active: true,
@@ -136,7 +135,7 @@ mod tests {
             meta: Meta::default(),
         })));
         for number in 0..=PAGE_ROWS_MAX {
-            state.put(&Stored::User(Arc::new(User {
+            state.put(&Object::User(Arc::new(User {
                 org: acme(),
                 id: format!("u{number}").parse().unwrap(),
                 name: "Someone".parse().unwrap(),

@@ -6,11 +6,10 @@ use std::sync::Arc;
 use bailiwick_decide::evaluate::codes;
 use bailiwick_model::access_rule::AccessRule;
 use bailiwick_model::ids::{ObjectId, Tick};
-use bailiwick_model::object::Store;
+use bailiwick_model::object::{AttachmentKind, Object, Store};
 use bailiwick_model::place::Bounds;
 use bailiwick_model::request::Subject;
 use bailiwick_model::state::{OrgState, State, bounds_of};
-use bailiwick_model::stored::{AttachmentKind, Stored};
 use bailiwick_model::temporary_places::attachment_id;
 
 /// The state at `time`, if nobody changes the policy. It is right only for decisions about
@@ -20,7 +19,7 @@ pub fn state_at(state: &State, org: &str, subject: Subject<'_>, time: Tick) -> S
 
     let mut projected = state.projected(time, holder(org, subject));
     if let Some(store) = store_without_break_glass(org, subject, time) {
-        projected.put(&Stored::Store(Arc::new(store)));
+        projected.put(&Object::Store(Arc::new(store)));
     }
     projected
 }

@@ -8,10 +8,9 @@ use bailiwick_model::condition::{Property, PropertyType, WrittenTest};
 use bailiwick_model::exclusion::Exclusion;
 use bailiwick_model::group_sets::normalise;
 use bailiwick_model::ids::{ObjectId, ScopeId};
-use bailiwick_model::object::Meta;
+use bailiwick_model::object::{Attachment, AttachmentKind, AttachmentValue, Meta};
 use bailiwick_model::permission::Actions;
 use bailiwick_model::state::OrgState;
-use bailiwick_model::stored::{Attachment, AttachmentKind, AttachmentValue};
 use serde::{Deserialize, Serialize};
 
 use super::convert::{Difference, assigned_sets};

@@ -12,7 +12,6 @@ use bailiwick_model::permission::{ModuleGrant, Permission};
 use bailiwick_model::place::Place;
 use bailiwick_model::scopes::canonical;
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::stored::{Delta, Stored};
 use bailiwick_plan::{endpoint_id, is_instance};
 
 use super::memberships::placed_parts;
@@ -51,13 +50,13 @@ impl<'a> Difference<'a> {
     /// Adds an object. Creates a change only if the object differs from the present one.
     pub(super) fn put<T>(
         &mut self,
-        kind: fn(Arc<T>) -> Stored,
+        kind: fn(Arc<T>) -> Object,
         object: T,
     ) -> Result<(), BadDocument> {
         self.put_object(kind(Arc::new(object)))
     }
 
-    pub(super) fn put_object(&mut self, mut object: Stored) -> Result<(), BadDocument> {
+    pub(super) fn put_object(&mut self, mut object: Object) -> Result<(), BadDocument> {
         let id = object.id();
         if self.named.insert(id.clone(), self.named.len()).is_some() {
             return Err(bad(id.to_string(), "defined twice in the file"));
@@ -77,7 +76,7 @@ impl<'a> Difference<'a> {
 
         // Settings that all have their defaults aren't stored.
         let after = Some(object)
-            .filter(|object| !matches!(object, Stored::Settings(settings) if settings.is_blank()));
+            .filter(|object| !matches!(object, Object::Settings(settings) if settings.is_blank()));
         if before != after {
             let change = Delta { before, after };
             self.after.apply(&change);
@@ -132,28 +131,28 @@ impl<'a> Difference<'a> {
 }
 
 /// Brings an object's lists into the order and spelling that commands would give them.
-fn in_order(org: &OrgState, object: &mut Stored) {
+fn in_order(org: &OrgState, object: &mut Object) {
     let in_order =
         |scopes: &[ScopeId]| sorted(scopes.iter().map(|id| canonical(org, id)).collect());
     match object {
-        Stored::Control(control) => {
+        Object::Control(control) => {
             let control = Arc::make_mut(control);
             control.scopes = Arc::new(in_order(&control.scopes));
         }
-        Stored::Application(application) => {
+        Object::Application(application) => {
             let application = Arc::make_mut(application);
             application.scopes = Arc::new(in_order(&application.scopes));
             application.roles = Arc::new(sorted((*application.roles).clone()));
             application.inert_roles = Arc::new(sorted((*application.inert_roles).clone()));
         }
-        Stored::Endpoint(endpoint) => {
+        Object::Endpoint(endpoint) => {
             let endpoint = Arc::make_mut(endpoint);
             if let Some(routes) = endpoint.routes.as_mut().map(Arc::make_mut) {
                 routes.scopes = in_order(&routes.scopes);
                 routes.permissions = sorted(std::mem::take(&mut routes.permissions));
             }
         }
-        Stored::UserGroup(group) => {
+        Object::UserGroup(group) => {
             let controls = Arc::make_mut(&mut Arc::make_mut(group).controls);
             for grant in controls.iter_mut() {
                 grant.places = if grant.places.contains(&Place::Org) {
@@ -164,14 +163,14 @@ fn in_order(org: &OrgState, object: &mut Stored) {
             }
             *controls = sorted(std::mem::take(controls));
         }
-        Stored::Role(role) => {
+        Object::Role(role) => {
             let role = Arc::make_mut(role);
             role.rights = Arc::new(sorted((*role.rights).clone()));
         }
-        Stored::Set(set) => {
+        Object::Set(set) => {
             Arc::make_mut(&mut Arc::make_mut(set).grants).retain(|grant| !grant.actions.is_empty())
         }
-        Stored::Group(group) => {
+        Object::Group(group) => {
             for cell in Arc::make_mut(&mut Arc::make_mut(group).grants) {
                 cell.narrow = cell.narrow.take().map(|narrow| {
                     match narrow {
@@ -184,7 +183,7 @@ fn in_order(org: &OrgState, object: &mut Stored) {
                 });
             }
         }
-        Stored::User(user) => {
+        Object::User(user) => {
             let mut more = user.more().clone();
             more.places = sorted(more.places);
             more.sets
@@ -194,7 +193,7 @@ fn in_order(org: &OrgState, object: &mut Stored) {
                 (sorted(more.groups), sorted(more.sets), sorted(more.roles));
             *user = Arc::new(user.with_more(more));
         }
-        Stored::Settings(settings) => {
+        Object::Settings(settings) => {
             let issuers = &mut Arc::make_mut(settings).issuers;
             *issuers = std::mem::take(issuers).into_iter().map(Issuer::in_order).collect();
             issuers.sort_by(|one, other| one.id.cmp(&other.id));
@@ -492,7 +491,7 @@ pub(super) fn under_break_glass(org: &OrgState, wanted: Store) -> (Store, Option
         return (Store { group: as_is.0, observe: as_is.1, ..wanted }, None);
     }
     let end = (as_wanted == as_is)
-        .then(|| Delta { before: Some(Stored::Override(running.clone())), after: None });
+        .then(|| Delta { before: Some(Object::Override(running.clone())), after: None });
     (wanted, end)
 }
 

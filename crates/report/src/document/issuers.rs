@@ -4,9 +4,8 @@ use std::collections::BTreeMap;
 
 use bailiwick_model::ids::{IssuerId, ObjectId};
 use bailiwick_model::issuer::{Issuer, IssuerOptions};
-use bailiwick_model::object::Meta;
+use bailiwick_model::object::{Attachment, AttachmentKind, Meta};
 use bailiwick_model::state::OrgState;
-use bailiwick_model::stored::{Attachment, AttachmentKind};
 
 use super::convert::Difference;
 use super::parts::{Document, IssuerOptionsPart, OrgPart, PolicyFile};

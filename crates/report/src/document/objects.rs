@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use bailiwick_model::object::*;
 use bailiwick_model::state::OrgState;
-use bailiwick_model::stored::Stored;
 
 use super::convert::*;
 use super::parts::{Document, UserPart};
@@ -45,7 +44,7 @@ impl Document {
                 suspended: part.suspended,
                 meta: Meta::default(),
             };
-            to.put(Stored::Zone, zone)?;
+            to.put(Object::Zone, zone)?;
         }
 
         for (code, part) in parents_first(&self.concepts, |concept| concept.parent.as_ref()) {
@@ -57,7 +56,7 @@ impl Document {
                 suspended: part.suspended,
                 meta: Meta::default(),
             };
-            to.put(Stored::Concept, concept)?;
+            to.put(Object::Concept, concept)?;
         }
         Ok(())
     }
@@ -71,7 +70,7 @@ impl Document {
                 description: description.clone(),
                 meta: Meta::default(),
             };
-            to.put(Stored::Resource, resource)?;
+            to.put(Object::Resource, resource)?;
         }
 
         for (id, part) in &self.scopes {
@@ -82,7 +81,7 @@ impl Document {
                 own: part.own,
                 meta: Meta::default(),
             };
-            to.put(Stored::Scope, scope)?;
+            to.put(Object::Scope, scope)?;
         }
 
         for (id, name) in &self.entities {
@@ -92,7 +91,7 @@ impl Document {
                 name: name.clone(),
                 meta: Meta::default(),
             };
-            to.put(Stored::Entity, entity)?;
+            to.put(Object::Entity, entity)?;
         }
 
         let existing = org.endpoints.values().filter(|_| !self.endpoints.is_empty());
@@ -100,7 +99,7 @@ impl Document {
             existing.map(|endpoint| (endpoint_key(endpoint), &**endpoint)).collect();
         for (key, part) in &self.endpoints {
             let endpoint = endpoint(&to.code, key, part, existing.get(key).copied())?;
-            to.put(Stored::Endpoint, endpoint)?;
+            to.put(Object::Endpoint, endpoint)?;
         }
         Ok(())
     }
@@ -109,7 +108,7 @@ impl Document {
     fn put_bundles(&self, to: &mut Difference<'_>) -> Result<(), BadDocument> {
         for (id, part) in &self.access_groups {
             let group = group(&to.code, id, part)?;
-            to.put(Stored::Group, group)?;
+            to.put(Object::Group, group)?;
         }
 
         for (id, part) in &self.access_controls {
@@ -122,7 +121,7 @@ impl Document {
                 scopes: Arc::new(part.scopes.clone()),
                 meta: Meta::default(),
             };
-            to.put(Stored::Control, control)?;
+            to.put(Object::Control, control)?;
         }
 
         for (id, part) in &self.permission_sets {
@@ -134,7 +133,7 @@ impl Document {
                 grants: set_grants(part),
                 meta: Meta::default(),
             };
-            to.put(Stored::Set, set)?;
+            to.put(Object::Set, set)?;
         }
 
         for (id, part) in &self.roles {
@@ -146,7 +145,7 @@ impl Document {
                 rights: Arc::new(part.rights.clone()),
                 meta: Meta::default(),
             };
-            to.put(Stored::Role, role)?;
+            to.put(Object::Role, role)?;
         }
         Ok(())
     }
@@ -164,7 +163,7 @@ impl Document {
             default_group,
             meta: Meta::default(),
         };
-        to.put(Stored::Org, record)?;
+        to.put(Object::Org, record)?;
 
         let settings = Settings {
             org: to.code.clone(),
@@ -174,7 +173,7 @@ impl Document {
             issuers: part.issuers.clone(),
             meta: Meta::default(),
         };
-        to.put(Stored::Settings, settings)?;
+        to.put(Object::Settings, settings)?;
 
         issuers::put_options(org, part, to)
     }
@@ -198,7 +197,7 @@ impl Document {
             };
 
             let (store, end_of_break_glass) = under_break_glass(org, store);
-            to.put(Stored::Store, store)?;
+            to.put(Object::Store, store)?;
             to.changes.extend(end_of_break_glass);
         }
         Ok(())
@@ -215,7 +214,7 @@ impl Document {
                     active: !part.suspended,
                     meta: Meta::default(),
                 };
-                to.put(Stored::Till, till)?;
+                to.put(Object::Till, till)?;
             }
         }
         Ok(())
@@ -233,7 +232,7 @@ impl Document {
                 controls: Arc::new(controls(id, part, existing)?),
                 meta: Meta::default(),
             };
-            to.put(Stored::UserGroup, group)?;
+            to.put(Object::UserGroup, group)?;
         }
         Ok(())
     }
@@ -271,7 +270,7 @@ impl Document {
                 external: part.external,
                 meta: Meta::default(),
             };
-            to.put(Stored::Application, application)?;
+            to.put(Object::Application, application)?;
         }
         Ok(())
     }

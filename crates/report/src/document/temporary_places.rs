@@ -1,9 +1,8 @@
 //! Temporary places in a document. Like break-glass, they are not described: a document lists a
 //! user's permanent places, and applying it leaves the temporary ones alone (UM-31).
 
-use bailiwick_model::object::{Meta, User};
+use bailiwick_model::object::{Meta, Object, User};
 use bailiwick_model::state::OrgState;
-use bailiwick_model::stored::Stored;
 use bailiwick_model::temporary_places::{attachment_id, to_stored};
 
 use super::BadDocument;
@@ -17,7 +16,7 @@ pub(super) fn put_user(
 ) -> Result<(), BadDocument> {
     let had = org.temporary_places(&user.id);
     let Some(old) = org.users.get(&user.id).filter(|_| !had.is_empty()) else {
-        return to.put(Stored::User, user);
+        return to.put(Object::User, user);
     };
 
     let mut more = user.more().clone();
@@ -33,5 +32,5 @@ pub(super) fn put_user(
             None => to.remove(attachment_id(&user.org, &user.id)),
         }
     }
-    to.put(Stored::User, user.with_more(more))
+    to.put(Object::User, user.with_more(more))
 }

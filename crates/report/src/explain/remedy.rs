@@ -16,7 +16,8 @@ use bailiwick_model::ids::{CredentialId, ObjectId, RequestId, ResourceId};
 use bailiwick_model::mutation::Mutation;
 use bailiwick_model::name::Name;
 use bailiwick_model::object::{
-    Cluster, Credential, CredentialKind, Endpoint, Group, GroupKind, Meta, Secret, Store,
+    Cluster, Credential, CredentialKind, Delta, Endpoint, Group, GroupKind, Meta, Object, Secret,
+    Store,
 };
 use bailiwick_model::place::{Bounds, Place};
 use bailiwick_model::platform::Platform;
@@ -24,7 +25,6 @@ use bailiwick_model::report::explain::Remedy;
 use bailiwick_model::report::impact::Impact;
 use bailiwick_model::request::{Reason, Request, Subject, Verdict};
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::stored::{Delta, Stored};
 use bailiwick_plan::{Plan, plan};
 
 use crate::impact;
@@ -235,7 +235,7 @@ fn with_an_operator(state: &State) -> Option<State> {
     let mut tried = state.clone();
     if tried.cluster.is_none() {
         let id = TRIAL_CREDENTIAL.into();
-        tried.put(&Stored::Cluster(Arc::new(Cluster {
+        tried.put(&Object::Cluster(Arc::new(Cluster {
             id,
             incarnation: 1,
             catalogue: 1,
@@ -243,7 +243,7 @@ fn with_an_operator(state: &State) -> Option<State> {
             retired_nodes: Vec::new(),
         })));
     }
-    tried.put(&Stored::Credential(Arc::new(Credential {
+    tried.put(&Object::Credential(Arc::new(Credential {
         id: TRIAL_CREDENTIAL.parse().ok()?,
         label: TRIAL_CREDENTIAL.parse().ok()?,
         kind: CredentialKind::Operator,

@@ -6,12 +6,11 @@ use std::sync::Arc;
 use bailiwick_decide::authority::visibility::{Viewer, visible};
 use bailiwick_model::follower::Follower;
 use bailiwick_model::ids::{ObjectId, OrgCode, Tick, UserId};
-use bailiwick_model::object::User;
+use bailiwick_model::object::{AttachmentKind, Delta, Object, User};
 use bailiwick_model::outcome::AuditRow;
 use bailiwick_model::report::fleet::FollowerRow;
 pub use bailiwick_model::report::fleet::{CopyUser, Standing};
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::stored::{AttachmentKind, Delta, Stored};
 
 use crate::projection::{Part, Projector, assemble};
 
@@ -161,7 +160,7 @@ impl<'a> Side<'a> {
         ends?.into_iter().max()
     }
 
-    fn objects(&self) -> BTreeMap<ObjectId, &Stored> {
+    fn objects(&self) -> BTreeMap<ObjectId, &Object> {
         self.parts.iter().flat_map(|part| &part.objects).map(|it| (it.id(), it)).collect()
     }
 }

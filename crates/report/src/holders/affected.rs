@@ -8,12 +8,11 @@ use bailiwick_decide::evaluate::people::{CUSTOMER_PII, named_place, store_or_til
 use bailiwick_decide::index::{Touched, gate};
 use bailiwick_decide::selection::Asked;
 use bailiwick_model::ids::{ApplicationId, GroupId, StoreCode, TillCode, UserId};
-use bailiwick_model::object::{Store, Till, UserType};
+use bailiwick_model::object::{Delta, Grants, Object, Store, Till, UserType};
 use bailiwick_model::place::{Bounds, Place};
 use bailiwick_model::place_set::PlaceSet;
 use bailiwick_model::request::{Ask, Subject};
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::stored::{Delta, Grants, Stored};
 
 use super::relevance::Relevance;
 use super::{RequestedAccess, candidate_users};
@@ -92,48 +91,48 @@ impl Affected {
     fn add_change(&mut self, entry: &Entry<'_>, change: &Delta) {
         let org = entry.new_org;
         match change.object() {
-            Some(Stored::Store(store)) => _ = self.stores.insert(store.code.clone()),
-            Some(Stored::Override(it)) => _ = self.stores.insert(it.store.clone()),
-            Some(Stored::Till(till)) => {
+            Some(Object::Store(store)) => _ = self.stores.insert(store.code.clone()),
+            Some(Object::Override(it)) => _ = self.stores.insert(it.store.clone()),
+            Some(Object::Till(till)) => {
                 self.is_everyone |= entry.is_at_till(till);
                 self.tills.insert((till.store.clone(), till.code.clone()));
             }
-            Some(Stored::Group(group)) if entry.is_call() => self.add_access_group(org, &group.id),
-            Some(Stored::Attachment(_)) => {
+            Some(Object::Group(group)) if entry.is_call() => self.add_access_group(org, &group.id),
+            Some(Object::Attachment(_)) => {
                 for grants in change.changed_grants() {
                     self.add_attached(grants, org, entry.request);
                 }
             }
             // Issuers decide whether an application needs a key.
-            Some(Stored::Settings(_)) => self.applications.extend(org.applications.keys().cloned()),
+            Some(Object::Settings(_)) => self.applications.extend(org.applications.keys().cloned()),
             // A search over a period has no time of day, so `store is open` stays a condition.
-            Some(Stored::Hours(_)) => {}
+            Some(Object::Hours(_)) => {}
             // The other steps of `from_changes` cover these, or they alter no answer.
             Some(
-                Stored::Platform(_)
-                | Stored::Resource(_)
-                | Stored::Endpoint(_)
-                | Stored::Org(_)
-                | Stored::Rule(_)
-                | Stored::Zone(_)
-                | Stored::Concept(_)
-                | Stored::User(_)
-                | Stored::Credential(_)
-                | Stored::Scope(_)
-                | Stored::Entity(_)
-                | Stored::Control(_)
-                | Stored::UserGroup(_)
-                | Stored::Set(_)
-                | Stored::Role(_)
-                | Stored::Application(_)
-                | Stored::Clock(_)
-                | Stored::Group(_)
-                | Stored::Cluster(_)
-                | Stored::Proposal(_)
-                | Stored::Tombstone(_)
-                | Stored::Record(_)
-                | Stored::Erasure(_)
-                | Stored::AuditRetention(_),
+                Object::Platform(_)
+                | Object::Resource(_)
+                | Object::Endpoint(_)
+                | Object::Org(_)
+                | Object::Rule(_)
+                | Object::Zone(_)
+                | Object::Concept(_)
+                | Object::User(_)
+                | Object::Credential(_)
+                | Object::Scope(_)
+                | Object::Entity(_)
+                | Object::Control(_)
+                | Object::UserGroup(_)
+                | Object::Set(_)
+                | Object::Role(_)
+                | Object::Application(_)
+                | Object::Clock(_)
+                | Object::Group(_)
+                | Object::Cluster(_)
+                | Object::Proposal(_)
+                | Object::Tombstone(_)
+                | Object::Record(_)
+                | Object::Erasure(_)
+                | Object::AuditRetention(_),
             )
             | None => {}
         }
@@ -289,14 +288,14 @@ impl Entry<'_> {
 
     fn affects_everyone(&self, change: &Delta) -> bool {
         match change.object() {
-            Some(Stored::Platform(_)) => true,
+            Some(Object::Platform(_)) => true,
             // Only calls depend on the default access group.
-            Some(Stored::Org(_)) => {
+            Some(Object::Org(_)) => {
                 self.is_call() || self.old_org.org.active != self.new_org.org.active
             }
             // The entities decide which action table applies.
-            Some(Stored::Entity(_)) => matches!(self.request.asked, Asked::Action(_)),
-            Some(Stored::Rule(_)) => alters_action(change, self.request),
+            Some(Object::Entity(_)) => matches!(self.request.asked, Asked::Action(_)),
+            Some(Object::Rule(_)) => alters_action(change, self.request),
             _other => false,
         }
     }
@@ -306,7 +305,7 @@ impl Entry<'_> {
         let Asked::Plain(Ask::Endpoint { method, path }) = self.request.asked else { return false };
         let mut objects = self.changes.iter().filter_map(Delta::object);
 
-        objects.any(|object| matches!(object, Stored::Resource(_) | Stored::Endpoint(_)))
+        objects.any(|object| matches!(object, Object::Resource(_) | Object::Endpoint(_)))
             && MatchedEndpoint::find(&self.old.platform, self.old_org, method, path)
                 != MatchedEndpoint::find(&self.new.platform, self.new_org, method, path)
     }
@@ -314,11 +313,11 @@ impl Entry<'_> {
     /// Returns the place that a change creates, removes, moves, suspends or resumes.
     fn moved_place(&self, change: &Delta) -> Option<Place> {
         match change.object()? {
-            Stored::Zone(zone) if alters_tree(change) => Some(Place::Zone(zone.code.clone())),
-            Stored::Concept(concept) if alters_tree(change) => {
+            Object::Zone(zone) if alters_tree(change) => Some(Place::Zone(zone.code.clone())),
+            Object::Concept(concept) if alters_tree(change) => {
                 Some(Place::Concept(concept.code.clone()))
             }
-            Stored::Store(store) => {
+            Object::Store(store) => {
                 let old = self.old_org.stores.get(&store.code).map(|it| &**it);
                 let new = self.new_org.stores.get(&store.code).map(|it| &**it);
                 (placement(old) != placement(new)).then(|| Place::Store(store.code.clone()))
@@ -371,14 +370,14 @@ pub(super) fn is_relevant(
     let is_call = matches!(ask, Ask::Endpoint { .. });
 
     change.before.iter().chain(&change.after).any(|object| match (object, ask) {
-        (Stored::Set(set), Ask::Module { module, .. }) => {
+        (Object::Set(set), Ask::Module { module, .. }) => {
             set.grants.iter().any(|it| [module, CUSTOMER_PII].contains(&it.module.as_str()))
         }
-        (Stored::Set(_) | Stored::Role(_), _) => has_people && is_call,
-        (Stored::Scope(_) | Stored::Entity(_) | Stored::Control(_) | Stored::UserGroup(_), _) => {
+        (Object::Set(_) | Object::Role(_), _) => has_people && is_call,
+        (Object::Scope(_) | Object::Entity(_) | Object::Control(_) | Object::UserGroup(_), _) => {
             has_people && !matches!(ask, Ask::Module { .. })
         }
-        (Stored::Resource(_) | Stored::Endpoint(_) | Stored::Group(_), _) => is_call,
+        (Object::Resource(_) | Object::Endpoint(_) | Object::Group(_), _) => is_call,
         _ => true,
     })
 }
@@ -387,7 +386,7 @@ pub(super) fn is_relevant(
 fn alters_action(change: &Delta, request: &RequestedAccess<'_>) -> bool {
     let Asked::Action(asked) = &request.asked else { return false };
     change.before.iter().chain(&change.after).any(|object| {
-        let Stored::Rule(rule) = object else { return false };
+        let Object::Rule(rule) = object else { return false };
         *rule.terms.allow.entity == *asked.entity && *rule.terms.allow.action == *asked.action
     })
 }

@@ -9,12 +9,12 @@ use std::collections::BTreeMap;
 use bailiwick_decide::PolicyView;
 use bailiwick_decide::index::Index;
 use bailiwick_decide::selection::Asked;
+use bailiwick_model::object::Delta;
 use bailiwick_model::outcome::AuditRow;
 use bailiwick_model::report::holders::Holder;
 pub use bailiwick_model::report::holders::{Cause, Tenure};
 use bailiwick_model::request::Ask;
 use bailiwick_model::state::State;
-use bailiwick_model::stored::Delta;
 
 use super::affected::{Affected, SubjectKey, is_relevant};
 use super::requested::{RequestedAccess, TargetSearch};

@@ -7,13 +7,12 @@ use bailiwick_decide::evaluate::MatchedEndpoint;
 use bailiwick_decide::evaluate::people::scopes_of_entity;
 use bailiwick_model::access_rule::AccessRule;
 use bailiwick_model::ids::{ControlId, ScopeId, UserGroupId};
-use bailiwick_model::object::{ControlGrant, User};
+use bailiwick_model::object::{ControlGrant, Delta, Object, User};
 use bailiwick_model::place::Place;
 use bailiwick_model::platform::ScopeLevel;
 use bailiwick_model::request::{Ask, EntityAction};
 use bailiwick_model::scopes;
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::stored::{Delta, Stored};
 
 /// Which assignments matter to some requests, in one state. It may accept more than those that
 /// permit, but never fewer.
@@ -74,21 +73,21 @@ impl<'a> Relevance<'a> {
     /// user group. Changes of other objects always count.
     pub fn is_altered_by(&self, change: &Delta, other: &Self) -> bool {
         match change.object() {
-            Some(Stored::Scope(scope)) => {
+            Some(Object::Scope(scope)) => {
                 let ids = std::slice::from_ref(&scope.id);
                 self.has_any_scope(ids) || other.has_any_scope(ids)
             }
-            Some(Stored::Entity(entity)) => {
+            Some(Object::Entity(entity)) => {
                 let ids: Vec<ScopeId> = ScopeLevel::ALL
                     .into_iter()
                     .filter_map(|level| scopes::generated(&entity.id, level))
                     .collect();
                 self.has_any_scope(&ids) || other.has_any_scope(&ids)
             }
-            Some(Stored::Control(control)) => {
+            Some(Object::Control(control)) => {
                 self.scopes_of(&control.id) != other.scopes_of(&control.id)
             }
-            Some(Stored::UserGroup(group)) => {
+            Some(Object::UserGroup(group)) => {
                 self.controls_of(&group.id) != other.controls_of(&group.id)
             }
             _other => true,

@@ -6,9 +6,9 @@ use std::sync::Arc;
 
 use bailiwick_model::hours::opens_beyond;
 use bailiwick_model::ids::StoreCode;
+use bailiwick_model::object::{Delta, Object};
 use bailiwick_model::place::Place;
 use bailiwick_model::state::OrgState;
-use bailiwick_model::stored::{Delta, Stored};
 
 use super::Side;
 use super::covering::places_covering;
@@ -49,8 +49,8 @@ fn candidate_stores(org: &OrgState, changes: &[&Delta], moves: &Moves) -> BTreeS
     let mut edited = BTreeSet::new();
     for change in changes {
         match change.object() {
-            Some(Stored::Hours(hours)) => _ = edited.insert(&hours.place),
-            Some(Stored::Store(store)) => _ = stores.insert(store.code.clone()),
+            Some(Object::Hours(hours)) => _ = edited.insert(&hours.place),
+            Some(Object::Store(store)) => _ = stores.insert(store.code.clone()),
             _other => {}
         }
     }

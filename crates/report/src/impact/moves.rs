@@ -4,12 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bailiwick_model::ids::{StoreCode, UserGroupId, UserId};
-use bailiwick_model::object::{User, UserType};
+use bailiwick_model::object::{Delta, Object, User, UserType};
 use bailiwick_model::place::Place;
 use bailiwick_model::reach::Reach;
 use bailiwick_model::request::Subject;
 use bailiwick_model::state::OrgState;
-use bailiwick_model::stored::{Delta, Stored};
 
 use super::covering::places_covering;
 
@@ -204,9 +203,9 @@ fn names_any(org: &OrgState, user: &User, places: &BTreeSet<Place>) -> bool {
 
 fn changed_places(changes: &[&Delta]) -> impl Iterator<Item = Place> {
     changes.iter().filter_map(|change| match change.object()? {
-        Stored::Zone(zone) => Some(Place::Zone(zone.code.clone())),
-        Stored::Concept(concept) => Some(Place::Concept(concept.code.clone())),
-        Stored::Store(store) => Some(Place::Store(store.code.clone())),
+        Object::Zone(zone) => Some(Place::Zone(zone.code.clone())),
+        Object::Concept(concept) => Some(Place::Concept(concept.code.clone())),
+        Object::Store(store) => Some(Place::Store(store.code.clone())),
         _other => None,
     })
 }

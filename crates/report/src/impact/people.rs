@@ -5,12 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bailiwick_model::ids::{ApplicationId, OrgCode, UserId};
-use bailiwick_model::object::User;
+use bailiwick_model::object::{Delta, User};
 use bailiwick_model::report::entitlements::Entitlement;
 pub use bailiwick_model::report::impact::PeopleRow;
 use bailiwick_model::request::Subject;
 use bailiwick_model::state::OrgState;
-use bailiwick_model::stored::Delta;
 
 use super::actions::{Action, PlaceChanges};
 use super::calls::Call;

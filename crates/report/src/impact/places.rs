@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use bailiwick_model::ids::{ObjectId, StoreCode};
+use bailiwick_model::object::{Delta, Object};
 use bailiwick_model::place::Place;
 use bailiwick_model::report::impact::PlacesRow;
 use bailiwick_model::state::OrgState;
-use bailiwick_model::stored::{Delta, Stored};
 
 use super::{Omitted, Side};
 
@@ -57,10 +57,10 @@ pub fn rows(
 pub fn named_stores(old: &OrgState, new: &OrgState, changes: &[&Delta]) -> BTreeSet<StoreCode> {
     let has_suspensions = has_suspended_places(old, new);
     let places = changes.iter().filter_map(|change| match change.object()? {
-        Stored::Store(store) => Some(Place::Store(store.code.clone())),
-        Stored::Till(till) => Some(Place::Store(till.store.clone())),
-        Stored::Zone(zone) if has_suspensions => Some(Place::Zone(zone.code.clone())),
-        Stored::Concept(concept) if has_suspensions => Some(Place::Concept(concept.code.clone())),
+        Object::Store(store) => Some(Place::Store(store.code.clone())),
+        Object::Till(till) => Some(Place::Store(till.store.clone())),
+        Object::Zone(zone) if has_suspensions => Some(Place::Zone(zone.code.clone())),
+        Object::Concept(concept) if has_suspensions => Some(Place::Concept(concept.code.clone())),
         _other => None,
     });
     places.flat_map(|place| [old, new].map(|org| org.stores_in(&place))).flatten().collect()

@@ -4,8 +4,7 @@ use std::collections::BTreeSet;
 
 use bailiwick_decide::evaluate::MatchedEndpoint;
 use bailiwick_model::ids::{ApplicationId, ObjectId, UserGroupId, UserId};
-use bailiwick_model::object::CredentialKind;
-use bailiwick_model::stored::{AttachmentValue, Delta, Grants, Stored};
+use bailiwick_model::object::{AttachmentValue, CredentialKind, Delta, Grants, Object};
 use imbl::{OrdMap, OrdSet};
 
 use super::Side;
@@ -63,24 +62,24 @@ impl Touched {
         touched
     }
 
-    fn add(&mut self, before: &Side<'_>, after: &Side<'_>, object: &Stored) {
+    fn add(&mut self, before: &Side<'_>, after: &Side<'_>, object: &Object) {
         let old = before.org;
         let new = after.org;
         let members =
             |group: &UserGroupId| [old, new].map(|org| org.members_of(group)).into_iter().flatten();
 
         match object {
-            Stored::User(user) => self.users.extend([user.id.clone()]),
-            Stored::UserGroup(group) => self.users.extend(members(&group.id)),
-            Stored::Control(control) => {
+            Object::User(user) => self.users.extend([user.id.clone()]),
+            Object::UserGroup(group) => self.users.extend(members(&group.id)),
+            Object::Control(control) => {
                 for group in holders([&old.control_groups, &new.control_groups], &control.id) {
                     self.users.extend(members(&group));
                 }
             }
-            Stored::Set(set) => {
+            Object::Set(set) => {
                 self.users.extend([old, new].into_iter().flat_map(|org| org.set_holders(&set.id)));
             }
-            Stored::Attachment(attachment) => match attachment.grants() {
+            Object::Attachment(attachment) => match attachment.grants() {
                 Grants::GroupSets(group, _) => self.users.extend(members(group)),
                 Grants::TemporaryPlaces(user, _) | Grants::PlacedMemberships(user, _) => {
                     self.users.extend([user.clone()])
@@ -98,46 +97,46 @@ impl Touched {
                     }
                 }
             },
-            Stored::Role(role) => {
+            Object::Role(role) => {
                 self.users.extend(holders([&old.role_users, &new.role_users], &role.id));
                 self.applications
                     .extend(holders([&old.role_applications, &new.role_applications], &role.id));
             }
-            Stored::Application(application) => self.applications.extend([application.id.clone()]),
-            Stored::Credential(credential) => {
+            Object::Application(application) => self.applications.extend([application.id.clone()]),
+            Object::Credential(credential) => {
                 if let CredentialKind::Application { application, .. } = &credential.kind {
                     self.applications.extend([application.clone()]);
                 }
             }
-            Stored::Group(group) => self
+            Object::Group(group) => self
                 .applications
                 .extend(holders([&old.group_applications, &new.group_applications], &group.id)),
             // The issuers decide whether an application can authenticate without a key.
-            Stored::Settings(_)
+            Object::Settings(_)
                 if old.tokens_name_applications() != new.tokens_name_applications() =>
             {
                 self.applications.extend(new.applications.keys().cloned());
                 self.applications.extend(old.applications.keys().cloned());
             }
-            Stored::Org(_) => self.is_everybody |= old.org.active != new.org.active,
-            Stored::Endpoint(_) | Stored::Resource(_) => self.has_endpoints = true,
-            Stored::Scope(_) | Stored::Entity(_) | Stored::Platform(_) | Stored::Clock(_) => {
+            Object::Org(_) => self.is_everybody |= old.org.active != new.org.active,
+            Object::Endpoint(_) | Object::Resource(_) => self.has_endpoints = true,
+            Object::Scope(_) | Object::Entity(_) | Object::Platform(_) | Object::Clock(_) => {
                 self.is_everybody = true;
             }
-            Stored::Rule(_)
-            | Stored::Hours(_)
-            | Stored::Zone(_)
-            | Stored::Concept(_)
-            | Stored::Store(_)
-            | Stored::Cluster(_)
-            | Stored::Till(_)
-            | Stored::Override(_)
-            | Stored::Settings(_)
-            | Stored::Proposal(_)
-            | Stored::Tombstone(_)
-            | Stored::Record(_)
-            | Stored::Erasure(_)
-            | Stored::AuditRetention(_) => {}
+            Object::Rule(_)
+            | Object::Hours(_)
+            | Object::Zone(_)
+            | Object::Concept(_)
+            | Object::Store(_)
+            | Object::Cluster(_)
+            | Object::Till(_)
+            | Object::Override(_)
+            | Object::Settings(_)
+            | Object::Proposal(_)
+            | Object::Tombstone(_)
+            | Object::Record(_)
+            | Object::Erasure(_)
+            | Object::AuditRetention(_) => {}
         }
     }
 }

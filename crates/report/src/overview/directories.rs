@@ -5,8 +5,8 @@ use bailiwick_model::ids::ObjectId;
 use bailiwick_model::mutation::EntryKind::{
     ProvisionGroupCreate, ProvisionGroupEdit, ProvisionGroupRemove,
 };
+use bailiwick_model::object::{AttachmentKind, AttachmentValue, Delta, Object};
 use bailiwick_model::outcome::AuditRow;
-use bailiwick_model::stored::{AttachmentKind, AttachmentValue, Delta, Stored};
 
 use super::names::Names;
 use crate::directories::describe_targets;
@@ -19,7 +19,7 @@ pub(super) fn describe(row: &AuditRow, names: &Names<'_>) -> Option<String> {
         .or_else(|| describe_provisioned_group(row))
 }
 
-fn link_of(side: &Option<Stored>) -> Option<&Link> {
+fn link_of(side: &Option<Object>) -> Option<&Link> {
     match &side.as_ref()?.attachment()?.value {
         AttachmentValue::Link(link) => Some(link),
         _other => None,
@@ -34,8 +34,8 @@ fn describe_lifecycle(row: &AuditRow) -> Option<String> {
         return None;
     }
     row.changes.iter().find_map(|change| match (&change.before, &change.after) {
-        (None, Some(Stored::Application(new))) => Some(format!("created directory {}", new.name)),
-        (Some(Stored::Application(old)), None) => Some(format!("removed directory {}", old.name)),
+        (None, Some(Object::Application(new))) => Some(format!("created directory {}", new.name)),
+        (Some(Object::Application(old)), None) => Some(format!("removed directory {}", old.name)),
         _other => None,
     })
 }
@@ -79,9 +79,9 @@ fn describe_provisioned_group(row: &AuditRow) -> Option<String> {
         return None;
     }
     row.changes.iter().find_map(|change| match (&change.before, &change.after) {
-        (None, Some(Stored::UserGroup(new))) => Some(format!("created user group {}", new.name)),
-        (Some(Stored::UserGroup(old)), None) => Some(format!("removed user group {}", old.name)),
-        (Some(Stored::UserGroup(old)), Some(Stored::UserGroup(new))) if old.name != new.name => {
+        (None, Some(Object::UserGroup(new))) => Some(format!("created user group {}", new.name)),
+        (Some(Object::UserGroup(old)), None) => Some(format!("removed user group {}", old.name)),
+        (Some(Object::UserGroup(old)), Some(Object::UserGroup(new))) if old.name != new.name => {
             Some(format!("renamed user group {} to {}", old.name, new.name))
         }
         _other => None,

@@ -5,12 +5,11 @@ use std::collections::BTreeSet;
 use bailiwick_decide::authority::visibility::{Viewer, Visibility, visible};
 use bailiwick_model::ids::{ObjectId, Tick};
 use bailiwick_model::local_limits::{Derivation, LocalLimit};
-use bailiwick_model::object::{Credential, CredentialKind, User};
+use bailiwick_model::object::{Credential, CredentialKind, Grants, Object, User};
 use bailiwick_model::place::Bounds;
 pub use bailiwick_model::report::overview::Expiry;
 use bailiwick_model::report::overview::Listed;
 use bailiwick_model::state::State;
-use bailiwick_model::stored::{Grants, Stored};
 use bailiwick_model::temporary_places::TemporaryPlace;
 
 use super::names::Names;
@@ -68,16 +67,16 @@ pub(super) fn within_period(
     found.into()
 }
 
-pub(super) fn held(object: &Stored, names: &Names<'_>) -> Option<Held> {
+pub(super) fn held(object: &Object, names: &Names<'_>) -> Option<Held> {
     match object {
-        Stored::User(user) => Some((object.id(), user.name.to_string(), grants_of(user, names))),
-        Stored::UserGroup(group) => {
+        Object::User(user) => Some((object.id(), user.name.to_string(), grants_of(user, names))),
+        Object::UserGroup(group) => {
             let controls = group.controls.iter().map(|grant| {
                 (grant.bounds, names.at(names.control(grant.control.as_str()), &grant.places))
             });
             Some((object.id(), group.name.to_string(), controls.collect()))
         }
-        Stored::Attachment(attachment) => {
+        Object::Attachment(attachment) => {
             let (name, held) = match attachment.grants() {
                 Grants::TemporaryPlaces(user, places) => {
                     let user = names.org.users.get(user)?;
@@ -102,7 +101,7 @@ pub(super) fn held(object: &Stored, names: &Names<'_>) -> Option<Held> {
             };
             Some((attachment.target.clone(), name, held))
         }
-        Stored::Rule(rule) => {
+        Object::Rule(rule) => {
             let terms = &rule.terms;
             let holder = ObjectId::UserGroup(rule.org.clone(), terms.group.clone());
             let (bounds, what) = match names.org.derivation(rule) {
@@ -118,14 +117,14 @@ pub(super) fn held(object: &Stored, names: &Names<'_>) -> Option<Held> {
             (bounds.not_after == terms.bounds.not_after)
                 .then(|| (holder, names.user_group(terms.group.as_str()), vec![(bounds, what)]))
         }
-        Stored::Application(application) => {
+        Object::Application(application) => {
             let roles = application
                 .roles
                 .iter()
                 .map(|grant| (grant.bounds, format!("role {}", names.role(grant.role.as_str()))));
             Some((object.id(), application.name.to_string(), roles.collect()))
         }
-        Stored::Credential(credential) if !credential.revoked => key_of(credential, names),
+        Object::Credential(credential) if !credential.revoked => key_of(credential, names),
         // Proposals and break-glass allocations have their own lists.
         _ => None,
     }

@@ -10,13 +10,12 @@ use bailiwick_decide::authority::visibility::{Viewer, Visibility, sees};
 use bailiwick_model::credential::Principal;
 use bailiwick_model::ids::{ObjectId, OrgCode, Tick};
 use bailiwick_model::moment::moment;
-use bailiwick_model::object::{Credential, CredentialKind, User, UserType};
+use bailiwick_model::object::{Credential, CredentialKind, Object, RecordId, User, UserType};
 pub use bailiwick_model::report::notices::{Notice, NoticeKind, Recipient};
 use bailiwick_model::report::wording::counted;
 use bailiwick_model::review::ReviewStatus;
 use bailiwick_model::schedule::ScheduleStatus;
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::stored::{RecordId, Stored};
 use bailiwick_plan::could_decide;
 
 use super::expiring::held;
@@ -38,7 +37,7 @@ pub fn notices(
     let visibility = Visibility::new(state, &operator);
 
     let flipping: BTreeSet<&ObjectId> = state.flipping(horizon).collect();
-    let limited: Vec<Stored> = flipping.into_iter().filter_map(|id| state.get(id)).collect();
+    let limited: Vec<Object> = flipping.into_iter().filter_map(|id| state.get(id)).collect();
 
     let mut all = Vec::new();
     for (code, org) in state.orgs.iter().filter(|(code, _)| only.is_none_or(|it| it == *code)) {
@@ -52,7 +51,7 @@ pub fn notices(
     }
 
     for object in limited.iter().filter(|_| only.is_none()) {
-        if let Stored::Credential(credential) = object
+        if let Object::Credential(credential) = object
             && credential.kind.org().is_none_or(|org| !state.orgs.contains_key(org))
         {
             all.extend(expiring_key(state, credential, "the platform", now, horizon));
@@ -189,7 +188,7 @@ impl<'a> Finder<'a> {
     }
 
     /// Tells a user and their managers. The owners hear of whatever no admin is told about.
-    fn expiries<'o>(&mut self, objects: impl Iterator<Item = &'o Stored>, names: &Names<'_>) {
+    fn expiries<'o>(&mut self, objects: impl Iterator<Item = &'o Object>, names: &Names<'_>) {
         let mut objects = objects.peekable();
         if objects.peek().is_none() {
             return;
@@ -220,7 +219,7 @@ impl<'a> Finder<'a> {
     }
 
     /// Words an object's expiries for each user, without the names of places that they do not know.
-    fn notify_of_expiry(&mut self, users: Vec<&User>, object: &Stored, names: &Names<'_>) {
+    fn notify_of_expiry(&mut self, users: Vec<&User>, object: &Object, names: &Names<'_>) {
         let state = self.state;
         let org = self.org;
         for recipient in self.recipients(users) {
@@ -234,8 +233,8 @@ impl<'a> Finder<'a> {
     }
 
     /// The holder of an object, and what of it expires within the period.
-    fn expiring(&self, object: &Stored, names: &Names<'_>) -> Option<(ObjectId, Vec<Notice>)> {
-        if let Stored::Credential(credential) = object {
+    fn expiring(&self, object: &Object, names: &Names<'_>) -> Option<(ObjectId, Vec<Notice>)> {
+        if let Object::Credential(credential) = object {
             let holder = credential.kind.holder();
             let name = match &holder {
                 ObjectId::Org(_) => "an enforcement point".to_owned(),

@@ -1,10 +1,10 @@
 //! Describes the audit log entries of access reviews.
 
 use bailiwick_model::mutation::EntryKind;
+use bailiwick_model::object::{Object, RecordValue};
 use bailiwick_model::outcome::AuditRow;
 use bailiwick_model::report::wording::counted;
 use bailiwick_model::review::{ReviewStatus, ReviewedUser};
-use bailiwick_model::stored::{RecordValue, Stored};
 
 use super::names::Names;
 
@@ -13,7 +13,7 @@ pub(super) fn describe(row: &AuditRow, names: &Names<'_>) -> Option<String> {
     let kind = row.kind()?;
     let objects = row.changes.iter().filter_map(|it| it.after.as_ref().or(it.before.as_ref()));
     // A review follows the records of its users.
-    let (id, review) = match &objects.rev().find_map(Stored::record)?.value {
+    let (id, review) = match &objects.rev().find_map(Object::record)?.value {
         RecordValue::Review(review) => (&review.id, Some(review)),
         RecordValue::ReviewedUser(user) => (&user.review, None),
         RecordValue::Schedule(_) => return None,

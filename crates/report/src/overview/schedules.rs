@@ -6,12 +6,12 @@ use bailiwick_decide::authority::visibility::{Viewer, Visibility, visible};
 use bailiwick_model::ids::{OrgCode, Tick};
 use bailiwick_model::moment::moment;
 use bailiwick_model::mutation::EntryKind;
+use bailiwick_model::object::{Record, RecordId};
 use bailiwick_model::outcome::AuditRow;
 pub use bailiwick_model::report::overview::ScheduleSummary;
 use bailiwick_model::report::overview::{LISTED, Listed};
 use bailiwick_model::schedule::{Schedule, ScheduleId, ScheduleStatus};
 use bailiwick_model::state::State;
-use bailiwick_model::stored::{Record, RecordId};
 
 use super::names::Names;
 

@@ -9,14 +9,15 @@ use bailiwick_model::ids::{ObjectId, OrgCode, Tick};
 use bailiwick_model::local_limits::written_changes;
 use bailiwick_model::memberships::PlacedMemberships;
 use bailiwick_model::mutation::EntryKind;
-use bailiwick_model::object::{Credential, Org, Store, User};
+use bailiwick_model::object::{
+    AttachmentKind, Credential, Delta, Grants, Object, Org, Store, User,
+};
 use bailiwick_model::outcome::AuditRow;
 use bailiwick_model::place::Bounds;
 use bailiwick_model::report::audit::who;
 pub use bailiwick_model::report::overview::ChangeSummary;
 use bailiwick_model::report::wording::counted;
 use bailiwick_model::state::State;
-use bailiwick_model::stored::{AttachmentKind, Delta, Grants, Stored};
 
 use super::names::Names;
 use super::{DAY_MS, directories, schedules};
@@ -73,21 +74,21 @@ fn main_changes(row: &AuditRow) -> Vec<&Delta> {
     // Only the changes with the lowest rank are described.
     let is_removal = row.changes.iter().any(removes_group_or_place);
     let rank = |change: &Delta| match change.object() {
-        Some(Stored::Rule(_) | Stored::Hours(_)) if is_removal => 2,
+        Some(Object::Rule(_) | Object::Hours(_)) if is_removal => 2,
         Some(object) if is_removal && object.local_limits().is_some() => 2,
-        Some(Stored::Org(_)) if change.before.is_none() => 0,
-        Some(Stored::Attachment(_)) if is_main_attachment(change) => 1,
-        Some(Stored::Override(_)) => 0,
-        Some(Stored::Till(_) | Stored::Resource(_)) => 2,
-        Some(Stored::Credential(_)) if change.before.is_none() => 2,
-        Some(Stored::Credential(_) | Stored::Proposal(_)) => 3,
+        Some(Object::Org(_)) if change.before.is_none() => 0,
+        Some(Object::Attachment(_)) if is_main_attachment(change) => 1,
+        Some(Object::Override(_)) => 0,
+        Some(Object::Till(_) | Object::Resource(_)) => 2,
+        Some(Object::Credential(_)) if change.before.is_none() => 2,
+        Some(Object::Credential(_) | Object::Proposal(_)) => 3,
         Some(
-            Stored::Tombstone(_)
-            | Stored::Attachment(_)
-            | Stored::Record(_)
-            | Stored::Erasure(_)
-            | Stored::AuditRetention(_)
-            | Stored::Clock(_),
+            Object::Tombstone(_)
+            | Object::Attachment(_)
+            | Object::Record(_)
+            | Object::Erasure(_)
+            | Object::AuditRetention(_)
+            | Object::Clock(_),
         )
         | None => 4,
         Some(_) => 1,
@@ -101,7 +102,7 @@ fn removes_group_or_place(change: &Delta) -> bool {
     matches!(
         (&change.before, &change.after),
         (
-            Some(Stored::UserGroup(_) | Stored::Store(_) | Stored::Zone(_) | Stored::Concept(_)),
+            Some(Object::UserGroup(_) | Object::Store(_) | Object::Zone(_) | Object::Concept(_)),
             None
         )
     )
@@ -124,7 +125,7 @@ fn describe_proposal(row: &AuditRow, names: &Names<'_>) -> Option<String> {
         _ => return None,
     };
     row.changes.iter().find_map(|change| match change.object()? {
-        Stored::Proposal(proposal) => {
+        Object::Proposal(proposal) => {
             Some(format!("{verb} to {}", names.describe(proposal.requested())))
         }
         _ => None,
@@ -173,25 +174,25 @@ fn phrase_of(change: &Delta, at: Tick, names: &Names<'_>) -> Phrase {
     }
 
     let specific = match (&change.before, &change.after) {
-        (_, Some(Stored::Override(running))) => {
+        (_, Some(Object::Override(running))) => {
             let group = names.access_group(running.group.as_str());
             Some(Phrase("gave".to_owned(), format!(" break-glass access to {group}")))
         }
-        (Some(Stored::Override(_)), None) => Some(Phrase::verb("ended break-glass access at")),
-        (None, Some(Stored::Credential(_))) => Some(Phrase::verb("issued")),
-        (_, Some(Stored::Credential(new))) if new.revoked => Some(Phrase::verb("revoked")),
-        (_, Some(Stored::Settings(_) | Stored::Platform(_))) => None,
-        (_, Some(Stored::Clock(_))) => Some(Phrase::verb("applied")),
-        (_, Some(Stored::Hours(_))) => Some(Phrase::verb("set")),
+        (Some(Object::Override(_)), None) => Some(Phrase::verb("ended break-glass access at")),
+        (None, Some(Object::Credential(_))) => Some(Phrase::verb("issued")),
+        (_, Some(Object::Credential(new))) if new.revoked => Some(Phrase::verb("revoked")),
+        (_, Some(Object::Settings(_) | Object::Platform(_))) => None,
+        (_, Some(Object::Clock(_))) => Some(Phrase::verb("applied")),
+        (_, Some(Object::Hours(_))) => Some(Phrase::verb("set")),
         (None, _) => Some(Phrase::verb("created")),
         (_, None) => Some(Phrase::verb("removed")),
-        (Some(Stored::Org(old)), Some(Stored::Org(new))) => org_phrase(old, new, names),
-        (Some(Stored::Store(old)), Some(Stored::Store(new))) => store_phrase(old, new, names),
-        (Some(Stored::User(old)), Some(Stored::User(new))) => user_phrase(old, new, at, names),
-        (Some(Stored::Group(old)), Some(Stored::Group(new))) if old.active != new.active => {
+        (Some(Object::Org(old)), Some(Object::Org(new))) => org_phrase(old, new, names),
+        (Some(Object::Store(old)), Some(Object::Store(new))) => store_phrase(old, new, names),
+        (Some(Object::User(old)), Some(Object::User(new))) => user_phrase(old, new, at, names),
+        (Some(Object::Group(old)), Some(Object::Group(new))) if old.active != new.active => {
             Some(Phrase::verb(if new.active { "reactivated" } else { "deactivated" }))
         }
-        (Some(Stored::Group(old)), Some(Stored::Group(new))) if old.grants != new.grants => {
+        (Some(Object::Group(old)), Some(Object::Group(new))) if old.grants != new.grants => {
             Some(Phrase::verb("changed the grants of"))
         }
         _ => None,
@@ -205,15 +206,15 @@ fn phrase_of(change: &Delta, at: Tick, names: &Names<'_>) -> Phrase {
 }
 
 /// Whether an object is active, if it can be suspended.
-fn is_active(object: &Stored) -> Option<bool> {
+fn is_active(object: &Object) -> Option<bool> {
     match object {
-        Stored::Org(org) => Some(org.active),
-        Stored::Zone(zone) => Some(!zone.suspended),
-        Stored::Concept(concept) => Some(!concept.suspended),
-        Stored::Store(store) => Some(store.active),
-        Stored::Till(till) => Some(till.active),
-        Stored::User(user) => Some(user.active),
-        Stored::Application(application) => Some(application.active),
+        Object::Org(org) => Some(org.active),
+        Object::Zone(zone) => Some(!zone.suspended),
+        Object::Concept(concept) => Some(!concept.suspended),
+        Object::Store(store) => Some(store.active),
+        Object::Till(till) => Some(till.active),
+        Object::User(user) => Some(user.active),
+        Object::Application(application) => Some(application.active),
         _ => None,
     }
 }
@@ -271,7 +272,7 @@ fn user_phrase(old: &User, new: &User, at: Tick, names: &Names<'_>) -> Option<Ph
 fn placement_phrase(change: &Delta, at: Tick, names: &Names<'_>) -> Option<Phrase> {
     let none = PlacedMemberships::new();
     let [old, new] = [&change.before, &change.after].map(|side| {
-        match side.as_ref().map(Stored::attached_grants) {
+        match side.as_ref().map(Object::attached_grants) {
             Some(Grants::PlacedMemberships(_, memberships)) => memberships,
             _other => &none,
         }
@@ -286,7 +287,7 @@ fn placement_phrase(change: &Delta, at: Tick, names: &Names<'_>) -> Option<Phras
 /// Returns `None` unless the change sets one local limit.
 fn limit_phrase(change: &Delta, at: Tick, names: &Names<'_>) -> Option<Phrase> {
     let (_, new) = change.after.as_ref()?.local_limits()?;
-    let old = change.before.as_ref().and_then(Stored::local_limits);
+    let old = change.before.as_ref().and_then(Object::local_limits);
     let added = new.limits.iter().filter(|it| old.iter().all(|(_, old)| !old.limits.contains(it)));
     let [limit] = Vec::from_iter(added)[..] else { return None };
 
@@ -355,40 +356,40 @@ fn noun(id: &ObjectId) -> &'static str {
     }
 }
 
-fn name(object: &Stored, names: &Names<'_>) -> String {
+fn name(object: &Object, names: &Names<'_>) -> String {
     let name = match object {
-        Stored::Org(_) => return "the organisation".to_owned(),
-        Stored::Settings(_) => return "the organisation's settings".to_owned(),
-        Stored::Platform(_) => return "the platform catalogue".to_owned(),
-        Stored::Clock(_) => return "time limits".to_owned(),
-        Stored::Proposal(_) => return "a proposal".to_owned(),
-        Stored::User(user) => return user.name.to_string(),
-        Stored::Store(store) => return store.name.to_string(),
-        Stored::Override(running) => return names.store(&running.store),
-        Stored::Credential(credential) => return credential_name(credential, names),
-        Stored::Till(till) => return format!("till {}/{}", till.store, till.code),
-        Stored::Endpoint(endpoint) => {
+        Object::Org(_) => return "the organisation".to_owned(),
+        Object::Settings(_) => return "the organisation's settings".to_owned(),
+        Object::Platform(_) => return "the platform catalogue".to_owned(),
+        Object::Clock(_) => return "time limits".to_owned(),
+        Object::Proposal(_) => return "a proposal".to_owned(),
+        Object::User(user) => return user.name.to_string(),
+        Object::Store(store) => return store.name.to_string(),
+        Object::Override(running) => return names.store(&running.store),
+        Object::Credential(credential) => return credential_name(credential, names),
+        Object::Till(till) => return format!("till {}/{}", till.store, till.code),
+        Object::Endpoint(endpoint) => {
             return format!("endpoint {} {}", endpoint.method, endpoint.template);
         }
-        Stored::Application(it) if names.is_directory(&it.id) => return names.directory(&it.id),
-        Stored::Rule(_) | Stored::Hours(_) => return describe_object(&object.id(), names),
-        Stored::Cluster(_)
-        | Stored::Tombstone(_)
-        | Stored::Attachment(_)
-        | Stored::Record(_)
-        | Stored::Erasure(_)
-        | Stored::AuditRetention(_) => return object.id().to_string(),
-        Stored::Zone(zone) => zone.name.as_str(),
-        Stored::Concept(concept) => concept.name.as_str(),
-        Stored::Resource(resource) => resource.id.as_str(),
-        Stored::Group(group) => group.name.as_str(),
-        Stored::Scope(scope) => scope.id.as_str(),
-        Stored::Entity(entity) => entity.name.as_str(),
-        Stored::Control(control) => control.name.as_str(),
-        Stored::UserGroup(group) => group.name.as_str(),
-        Stored::Set(set) => set.name.as_str(),
-        Stored::Role(role) => role.name.as_str(),
-        Stored::Application(application) => application.name.as_str(),
+        Object::Application(it) if names.is_directory(&it.id) => return names.directory(&it.id),
+        Object::Rule(_) | Object::Hours(_) => return describe_object(&object.id(), names),
+        Object::Cluster(_)
+        | Object::Tombstone(_)
+        | Object::Attachment(_)
+        | Object::Record(_)
+        | Object::Erasure(_)
+        | Object::AuditRetention(_) => return object.id().to_string(),
+        Object::Zone(zone) => zone.name.as_str(),
+        Object::Concept(concept) => concept.name.as_str(),
+        Object::Resource(resource) => resource.id.as_str(),
+        Object::Group(group) => group.name.as_str(),
+        Object::Scope(scope) => scope.id.as_str(),
+        Object::Entity(entity) => entity.name.as_str(),
+        Object::Control(control) => control.name.as_str(),
+        Object::UserGroup(group) => group.name.as_str(),
+        Object::Set(set) => set.name.as_str(),
+        Object::Role(role) => role.name.as_str(),
+        Object::Application(application) => application.name.as_str(),
     };
     format!("{} {name}", noun(&object.id()))
 }

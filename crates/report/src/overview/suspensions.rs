@@ -3,9 +3,8 @@
 
 use bailiwick_model::command::CLUSTER_LABEL;
 use bailiwick_model::ids::{ObjectId, Tick};
-use bailiwick_model::object::{Meta, User, UserType};
+use bailiwick_model::object::{AttachmentKind, Meta, User, UserType};
 use bailiwick_model::state::OrgState;
-use bailiwick_model::stored::AttachmentKind;
 
 use super::{DAY_MS, EXPIRY_DAYS};
 

@@ -5,10 +5,9 @@
 
 use bailiwick_decide::names;
 use bailiwick_model::ids::ObjectId;
-use bailiwick_model::object::{Application, User};
+use bailiwick_model::object::{Application, AttachmentKind, User};
 use bailiwick_model::request::Subject;
 use bailiwick_model::state::{OrgState, external_id_of};
-use bailiwick_model::stored::AttachmentKind;
 
 pub(super) fn of_user<'a>(org: &'a OrgState, user: &'a User) -> Vec<&'a str> {
     let mut own = external_ids(org, &ObjectId::User(user.org.clone(), user.id.clone()));

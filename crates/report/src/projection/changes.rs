@@ -7,10 +7,9 @@ use std::collections::BTreeSet;
 
 use bailiwick_model::follower::Follower;
 use bailiwick_model::ids::{ObjectId, UserId};
-use bailiwick_model::object::{CredentialKind, UserType};
+use bailiwick_model::object::{AttachmentKind, CredentialKind, Object, UserType};
 use bailiwick_model::place::Place;
 use bailiwick_model::state::{OrgState, differing, external_id_of};
-use bailiwick_model::stored::{AttachmentKind, Stored};
 
 use super::{Projector, redact};
 
@@ -90,7 +89,7 @@ impl<'a> Changes<'a> {
                 {
                     self.add_user(user)
                 }
-                _ if redact::is_sent(&Stored::Attachment(attachment.clone())) => {
+                _ if redact::is_sent(&Object::Attachment(attachment.clone())) => {
                     self.places.insert(Place::Org);
                 }
                 _not_sent => {}

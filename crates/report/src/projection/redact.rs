@@ -5,9 +5,10 @@ use std::sync::Arc;
 
 use bailiwick_model::directory::Link;
 use bailiwick_model::name::Name;
-use bailiwick_model::object::{Meta, Profile, SetGrant, StoreDetails};
+use bailiwick_model::object::{
+    AttachmentKind, AttachmentValue, Meta, Object, Profile, SetGrant, StoreDetails,
+};
 use bailiwick_model::place::Place;
-use bailiwick_model::stored::{AttachmentKind, AttachmentValue, Stored};
 
 use super::{Part, Selection};
 
@@ -16,9 +17,9 @@ impl Selection {
     pub fn redact(&self) -> Part {
         let Part { objects, extent } = &self.0;
         let places = objects.iter().filter_map(|object| match object {
-            Stored::Zone(it) => Some(Place::Zone(it.code.clone())),
-            Stored::Concept(it) => Some(Place::Concept(it.code.clone())),
-            Stored::Store(it) => Some(Place::Store(it.code.clone())),
+            Object::Zone(it) => Some(Place::Zone(it.code.clone())),
+            Object::Concept(it) => Some(Place::Concept(it.code.clone())),
+            Object::Store(it) => Some(Place::Store(it.code.clone())),
             _other => None,
         });
         let redactor = Redactor {
@@ -32,7 +33,7 @@ impl Selection {
 }
 
 /// Whether an attachment accompanies its object to a follower.
-pub(super) fn is_sent(object: &Stored) -> bool {
+pub(super) fn is_sent(object: &Object) -> bool {
     let Some(attachment) = object.attachment() else { return false };
     match attachment.value.kind() {
         AttachmentKind::ExternalId
@@ -66,7 +67,7 @@ struct Redactor {
 }
 
 impl Redactor {
-    fn object(&self, mut object: Stored) -> Option<Stored> {
+    fn object(&self, mut object: Object) -> Option<Object> {
         /// Clears an object's name and the given fields.
         macro_rules! blank {
             ($object:ident $(, $field:ident)*) => {{
@@ -77,26 +78,26 @@ impl Redactor {
         }
         *object.meta_mut() = Meta::default();
         match &mut object {
-            Stored::Cluster(it) => Arc::make_mut(it).retired_nodes.clear(),
-            Stored::Platform(it) => Arc::make_mut(it).issuer_hosts.clear(),
-            Stored::Settings(it) => Arc::make_mut(it).contact = None,
-            Stored::Org(it) => blank!(it),
-            Stored::Zone(it) => blank!(it),
-            Stored::Concept(it) => blank!(it),
-            Stored::Entity(it) => blank!(it),
-            Stored::Group(it) => blank!(it, description),
-            Stored::Control(it) => blank!(it, description),
-            Stored::Set(it) => blank!(it, description),
-            Stored::Role(it) => blank!(it, description),
-            Stored::Application(it) => blank!(it, source),
-            Stored::Resource(it) => Arc::make_mut(it).description = Arc::default(),
-            Stored::Scope(it) => Arc::make_mut(it).description = Arc::default(),
-            Stored::Endpoint(it) => Arc::make_mut(it).name = None,
-            Stored::Till(it) => Arc::make_mut(it).name = None,
+            Object::Cluster(it) => Arc::make_mut(it).retired_nodes.clear(),
+            Object::Platform(it) => Arc::make_mut(it).issuer_hosts.clear(),
+            Object::Settings(it) => Arc::make_mut(it).contact = None,
+            Object::Org(it) => blank!(it),
+            Object::Zone(it) => blank!(it),
+            Object::Concept(it) => blank!(it),
+            Object::Entity(it) => blank!(it),
+            Object::Group(it) => blank!(it, description),
+            Object::Control(it) => blank!(it, description),
+            Object::Set(it) => blank!(it, description),
+            Object::Role(it) => blank!(it, description),
+            Object::Application(it) => blank!(it, source),
+            Object::Resource(it) => Arc::make_mut(it).description = Arc::default(),
+            Object::Scope(it) => Arc::make_mut(it).description = Arc::default(),
+            Object::Endpoint(it) => Arc::make_mut(it).name = None,
+            Object::Till(it) => Arc::make_mut(it).name = None,
             // This also keeps a credential that is bound to a certificate name from matching.
-            Stored::Credential(it) => Arc::make_mut(it).label = self.unnamed.clone(),
-            Stored::Override(_) | Stored::Hours(_) => {}
-            Stored::Rule(it) => {
+            Object::Credential(it) => Arc::make_mut(it).label = self.unnamed.clone(),
+            Object::Override(_) | Object::Hours(_) => {}
+            Object::Rule(it) => {
                 let terms = &mut Arc::make_mut(it).terms;
                 if !self.narrow(&mut terms.at) {
                     return None;
@@ -106,13 +107,13 @@ impl Redactor {
                     terms.except.push(self.unknown_store()?);
                 }
             }
-            Stored::Store(it) => {
+            Object::Store(it) => {
                 blank!(it);
                 let time_zone = it.details.as_ref().and_then(|it| it.time_zone.clone());
                 Arc::make_mut(it).details =
                     Some(Arc::new(StoreDetails { time_zone, ..StoreDetails::default() }));
             }
-            Stored::User(it) => {
+            Object::User(it) => {
                 blank!(it);
                 let mut more = it.more().clone();
                 (more.designation, more.profile) = (None, Profile::default());
@@ -121,7 +122,7 @@ impl Redactor {
                 self.sets(&mut more.sets);
                 *it = Arc::new(it.with_more(more));
             }
-            Stored::UserGroup(it) => {
+            Object::UserGroup(it) => {
                 blank!(it, description);
                 for grant in Arc::make_mut(&mut Arc::make_mut(it).controls) {
                     // A control that holds only elsewhere still brings the default scopes (AC-4).
@@ -130,18 +131,18 @@ impl Redactor {
                     }
                 }
             }
-            Stored::Attachment(it) => {
+            Object::Attachment(it) => {
                 if !self.attachment(&mut Arc::make_mut(it).value) {
                     return None;
                 }
             }
             // The lease carries the clock, which other organisations advance too.
-            Stored::Clock(_)
-            | Stored::Proposal(_)
-            | Stored::Tombstone(_)
-            | Stored::Record(_)
-            | Stored::Erasure(_)
-            | Stored::AuditRetention(_) => return None,
+            Object::Clock(_)
+            | Object::Proposal(_)
+            | Object::Tombstone(_)
+            | Object::Record(_)
+            | Object::Erasure(_)
+            | Object::AuditRetention(_) => return None,
         }
         Some(object)
     }

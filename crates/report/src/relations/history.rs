@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bailiwick_decide::authority::visibility::{Viewer, visible};
 use bailiwick_model::ids::{ObjectId, Revision, Tick};
+use bailiwick_model::object::{AttachmentKind, Delta, Object};
 use bailiwick_model::outcome::AuditRow;
 use bailiwick_model::place::Bounds;
 use bailiwick_model::relations::{Relation, changes_group_sets, relations_of, sides};
 pub use bailiwick_model::report::history::HistoryEvent;
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::stored::{AttachmentKind, Delta, Stored};
 
 use super::wording::{Action, Difference, Holder, describe};
 use crate::history::{advances_clock, audit_part};
@@ -22,7 +22,7 @@ pub struct ObjectHistory<'a> {
     /// The visible user groups that have ever had the object, if it is a permission set.
     carriers: BTreeMap<ObjectId, Carrier>,
     /// The holders that still store an expired relation, by its end.
-    expired: BTreeMap<Tick, Vec<Stored>>,
+    expired: BTreeMap<Tick, Vec<Object>>,
 }
 
 /// The time limits of a user group's assignments of the set. They are empty while it has none.
@@ -125,7 +125,7 @@ impl<'a> ObjectHistory<'a> {
     pub fn expiries(&self, row: &AuditRow) -> Vec<HistoryEvent> {
         let Some(to) = advances_clock(row) else { return Vec::new() };
         let from = row.changes.iter().find_map(|change| match &change.before {
-            Some(Stored::Clock(clock)) => Some(clock.tick),
+            Some(Object::Clock(clock)) => Some(clock.tick),
             _other => None,
         });
 
@@ -133,7 +133,7 @@ impl<'a> ObjectHistory<'a> {
         let due = self.expired.range(..=to).rev().take_while(|(end, _)| Some(**end) > from);
         for (end, holders) in due {
             let unchanged =
-                |it: &Stored| Delta { before: Some(it.clone()), after: Some(it.clone()) };
+                |it: &Object| Delta { before: Some(it.clone()), after: Some(it.clone()) };
             let changes = holders.iter().map(unchanged).collect();
             let probe = AuditRow { org: self.object.org().cloned(), changes, ..row.clone() };
             let seen = audit_part(self.viewer, self.state, probe);
@@ -214,31 +214,31 @@ impl<'a> ObjectHistory<'a> {
     }
 
     fn find_expired(&mut self, org: &OrgState) {
-        let users = org.users.values().cloned().map(Stored::User);
+        let users = org.users.values().cloned().map(Object::User);
         let placed = org.attachments.all_placed_memberships().filter_map(|(user, _)| {
             let user = ObjectId::User(org.org.org.clone(), user.clone());
-            org.attachments.get(&user, AttachmentKind::PlacedMemberships).cloned().map(Stored::from)
+            org.attachments.get(&user, AttachmentKind::PlacedMemberships).cloned().map(Object::from)
         });
 
-        let holders: Vec<Stored> = match &self.object {
+        let holders: Vec<Object> = match &self.object {
             ObjectId::UserGroup(_, group) => {
                 let rules = org
                     .rules
                     .of_group(group)
                     .filter_map(|rule| org.written_rule(&rule.id))
-                    .map(Stored::Rule);
+                    .map(Object::Rule);
                 users.chain(placed).chain(rules).collect()
             }
             ObjectId::Control(..) => {
-                org.user_groups.values().cloned().map(Stored::UserGroup).collect()
+                org.user_groups.values().cloned().map(Object::UserGroup).collect()
             }
             ObjectId::Role(..) => {
-                users.chain(org.applications.values().cloned().map(Stored::Application)).collect()
+                users.chain(org.applications.values().cloned().map(Object::Application)).collect()
             }
             ObjectId::Set(..) => {
                 let of_group = |id| org.attachments.get(id, AttachmentKind::PermissionSets);
                 let groups = self.carriers.keys().filter_map(of_group);
-                users.chain(placed).chain(groups.cloned().map(Stored::from)).collect()
+                users.chain(placed).chain(groups.cloned().map(Object::from)).collect()
             }
             _ => Vec::new(),
         };

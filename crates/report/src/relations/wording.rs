@@ -2,10 +2,10 @@
 
 use bailiwick_model::ids::{ObjectId, Tick};
 use bailiwick_model::moment::moment;
+use bailiwick_model::object::{Delta, Object};
 use bailiwick_model::place::{Bounds, Place};
 use bailiwick_model::relations::Terms;
 use bailiwick_model::state::State;
-use bailiwick_model::stored::{Delta, Stored};
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Action {
@@ -79,16 +79,16 @@ pub(super) fn describe(holder: &Holder, difference: &Difference<'_>, at: Tick) -
     format!("{} {predicate}", holder.label)
 }
 
-fn label(id: &ObjectId, object: Option<&Stored>) -> String {
+fn label(id: &ObjectId, object: Option<&Object>) -> String {
     let name = match object {
-        Some(Stored::User(it)) => Some(&it.name),
-        Some(Stored::UserGroup(it)) => Some(&it.name),
-        Some(Stored::Application(it)) => Some(&it.name),
-        Some(Stored::Org(it)) => Some(&it.name),
-        Some(Stored::Store(it)) => Some(&it.name),
-        Some(Stored::Zone(it)) => Some(&it.name),
-        Some(Stored::Concept(it)) => Some(&it.name),
-        Some(Stored::Till(it)) => it.name.as_ref(),
+        Some(Object::User(it)) => Some(&it.name),
+        Some(Object::UserGroup(it)) => Some(&it.name),
+        Some(Object::Application(it)) => Some(&it.name),
+        Some(Object::Org(it)) => Some(&it.name),
+        Some(Object::Store(it)) => Some(&it.name),
+        Some(Object::Zone(it)) => Some(&it.name),
+        Some(Object::Concept(it)) => Some(&it.name),
+        Some(Object::Till(it)) => it.name.as_ref(),
         _other => None,
     };
     name.map_or_else(|| id.to_string(), |name| format!("{name} ({id})"))

@@ -3,7 +3,7 @@
 use bailiwick_model::command::Command;
 use bailiwick_model::ids::ObjectId;
 use bailiwick_model::mutation::Mutation;
-use bailiwick_model::stored::{AttachmentEdit, AttachmentKind, AttachmentValue};
+use bailiwick_model::object::{AttachmentEdit, AttachmentKind, AttachmentValue};
 
 use crate::directories::describe_targets;
 

@@ -6,7 +6,7 @@ use bailiwick_fixtures::proposals::{propose, two_owners};
 use bailiwick_fixtures::world::*;
 use bailiwick_model::command::{Command, PutMode};
 use bailiwick_model::ids::ObjectId;
-use bailiwick_model::stored::{AttachmentEdit, AttachmentValue};
+use bailiwick_model::object::{AttachmentEdit, AttachmentValue};
 use bailiwick_report::attachments::visible_attachments;
 use bailiwick_report::history::audit_part;
 use bailiwick_report::overview::summarize_change;

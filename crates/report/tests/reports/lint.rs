@@ -4,8 +4,8 @@ use bailiwick_fixtures::world::*;
 use bailiwick_model::access::{Class, Level, Narrow};
 use bailiwick_model::command::PutMode;
 use bailiwick_model::ids::ObjectId;
+use bailiwick_model::object::Object;
 use bailiwick_model::request::Reason;
-use bailiwick_model::stored::Stored;
 use bailiwick_report::lint::{CatalogueRow, org, repeats_in, rows};
 use bailiwick_report::suggest::suggest;
 use proptest::prelude::*;
@@ -112,9 +112,9 @@ fn ag_40_lint_reports_templates_that_an_older_release_parsed_differently() {
         vec![endpoint_row("POST", "/v2/returns/{id}", "Points")],
     ));
     let made = world.state.get(&ObjectId::Endpoint(id("acme"), id("POST /v2/returns/{}")));
-    let Some(Stored::Endpoint(mut old)) = made else { unreachable!("it was made") };
+    let Some(Object::Endpoint(mut old)) = made else { unreachable!("it was made") };
     std::sync::Arc::make_mut(&mut old).template = "/v2/returns/{id}:cancel".into();
-    world.state.put(&Stored::Endpoint(old));
+    world.state.put(&Object::Endpoint(old));
     let outdated = |world: &World| -> Vec<String> {
         org(world.acme_state())
             .into_iter()
@@ -148,10 +148,10 @@ fn ag_40_legacy_any_method_endpoints_are_reported_and_can_be_reimported() {
         vec![endpoint_row("GET", "/v2/returns/{id}", "Points")],
     ));
     let made = world.state.get(&ObjectId::Endpoint(id("acme"), id("GET /v2/returns/{}")));
-    let Some(Stored::Endpoint(mut old)) = made else { unreachable!("it was made") };
+    let Some(Object::Endpoint(mut old)) = made else { unreachable!("it was made") };
     let changed = std::sync::Arc::make_mut(&mut old);
     (changed.id, changed.method) = (id("ANY /v2/returns/{}"), "ANY".into());
-    world.state.put(&Stored::Endpoint(old));
+    world.state.put(&Object::Endpoint(old));
     let named = org(world.acme_state()).into_iter().any(|finding| {
         &*finding.code == "endpoint_unreadable" && finding.place == "endpoint:ANY /v2/returns/{}"
     });
@@ -238,7 +238,7 @@ fn ag_10_lint_summarises_grants_on_unknown_resources_in_one_finding() {
         [Class::Data, Class::Config].map(|class| grant(&format!("Gone {n}"), class, "R"))
     });
     pos.grants = std::sync::Arc::new(cells.collect());
-    world.state.put(&Stored::Group(pos.into()));
+    world.state.put(&Object::Group(pos.into()));
     let found = org(world.acme_state())
         .into_iter()
         .find(|finding| finding.place == "access-group:POS")
@@ -314,7 +314,7 @@ proptest! {
 fn lint_reports_suspicious_unused_and_removed_scopes() {
     use bailiwick_fixtures::ac::*;
     use bailiwick_model::command::{EndpointRow, Verb};
-    use bailiwick_model::stored::Stored;
+    use bailiwick_model::object::Object;
     use bailiwick_report::lint::scopes;
 
     let mut world = World::acme();
@@ -375,7 +375,7 @@ fn lint_reports_suspicious_unused_and_removed_scopes() {
     world.ok(bailiwick_fixtures::app::register("erp", Some(&[])));
     let mut erp = (*world.acme_state().applications["erp"]).clone();
     erp.scopes = vec![id("brand.brand_read")].into();
-    world.state.put(&Stored::Application(erp.into()));
+    world.state.put(&Object::Application(erp.into()));
     let unmapped = |world: &World| {
         org(world.acme_state()).iter().filter(|f| &*f.code == "endpoint_unmapped").count()
     };
@@ -386,7 +386,7 @@ fn lint_reports_suspicious_unused_and_removed_scopes() {
         .scopes
         .retain(|scope| !["brand.brand_read", "order.order_read"].contains(&scope.id.as_str()));
     platform.controls.retain(|control| control.id.as_str() != "LABELS_VIEWER");
-    world.state.put(&Stored::Platform(platform.into()));
+    world.state.put(&Object::Platform(platform.into()));
     let gone: Vec<String> =
         found(&world).into_iter().filter(|f| f.ends_with("tombstone")).collect();
     assert_eq!(

@@ -11,7 +11,6 @@ use bailiwick_model::object::*;
 use bailiwick_model::platform::StandardSet;
 use bailiwick_model::request::Subject;
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::stored::Stored;
 use bailiwick_report::list::{Anchor, GroupFilter, Item, List, ListQuery, Window, item, list};
 use proptest::option;
 use proptest::prelude::*;
@@ -430,7 +429,7 @@ proptest! {
             let id = object.id();
             prop_assert!(!visible(&gate, &world.state, &id) && item(&world.state, &gate, &id).is_none());
             let of = match &object {
-                Stored::Credential(credential) => credential.kind.org().cloned(),
+                Object::Credential(credential) => credential.kind.org().cloned(),
                 _other => id.org().cloned(),
             };
             let of_all = matches!(id, ObjectId::Cluster | ObjectId::Platform | ObjectId::Clock);
@@ -517,7 +516,7 @@ fn ag_30_a_group_row_has_its_usage_counts_and_default_flag() {
 fn a_suspended_holders_credential_is_refused() {
     let mut world = World::acme();
     let ann: &User = &world.acme_state().users["ann"];
-    world.state.put(&Stored::User(User { active: false, ..ann.clone() }.into()));
+    world.state.put(&Object::User(User { active: false, ..ann.clone() }.into()));
     assert_eq!(Viewer::of_secret(&world.state, &secret(10)), None);
     assert!(Viewer::of_secret(&world.state, &secret(11)).is_some_and(|gate| gate.may_check(
         &world.state,
@@ -550,7 +549,7 @@ fn um_15_ac_1_predefined_bundles_are_listed_with_the_orgs_own() {
         sets: vec![standard("Explore"), standard("Reports")],
         ..(*world.state.platform).clone()
     };
-    world.state.put(&Stored::Platform(platform.into()));
+    world.state.put(&Object::Platform(platform.into()));
     let own = PermissionSet {
         org: id("acme"),
         id: id("Night"),
@@ -559,7 +558,7 @@ fn um_15_ac_1_predefined_bundles_are_listed_with_the_orgs_own() {
         grants: Vec::new().into(),
         meta: Meta::default(),
     };
-    world.state.put(&Stored::Set(own.into()));
+    world.state.put(&Object::Set(own.into()));
     let query = |text: &str, anchor: Anchor| ListQuery {
         org: Some(id("acme")),
         list: List::Sets,

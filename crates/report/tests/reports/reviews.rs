@@ -14,10 +14,9 @@ use bailiwick_model::limits::{
     REVIEW_RIGHTS_MAX, REVIEW_USERS_MAX, REVIEWS_OPEN_MAX, REVIEWS_OPEN_OF_ONE_MAX,
 };
 use bailiwick_model::mutation::Mutation;
-use bailiwick_model::object::UserType;
+use bailiwick_model::object::{AttachmentEdit, AttachmentValue, UserType};
 use bailiwick_model::outcome::AuditRow;
 use bailiwick_model::review::{LastUse, Note, ReviewCommand, SeenRight, Verdict};
-use bailiwick_model::stored::{AttachmentEdit, AttachmentValue};
 use bailiwick_report::overview::summarize_change;
 use bailiwick_report::preview::preview;
 use bailiwick_report::reviews::{

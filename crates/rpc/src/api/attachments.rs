@@ -2,8 +2,8 @@
 
 use bailiwick_model::ids::{ObjectId, OrgCode, Revision};
 use bailiwick_model::limits::PAGE_ROWS_MAX;
-use bailiwick_model::stored::Stored;
-use bailiwick_model::stored::{Attachment, AttachmentKind};
+use bailiwick_model::object::Object;
+use bailiwick_model::object::{Attachment, AttachmentKind};
 use serde::{Deserialize, Serialize};
 
 use super::{At, bounded};
@@ -33,7 +33,7 @@ pub struct AttachmentsRequest {
 #[serde(default)]
 pub struct AttachmentsReply {
     /// The attachments. One of a kind that this build does not know is a tombstone.
-    pub objects: Vec<Stored>,
+    pub objects: Vec<Object>,
     /// The cursor of the next page, if there is one.
     pub next: Option<String>,
     /// The revision of all pages.

@@ -5,8 +5,8 @@ use std::fmt;
 use bailiwick_model::codec::deserialize_noting_unknown;
 use bailiwick_model::command::Command;
 use bailiwick_model::ids::{ObjectId, RequestId, Revision};
+use bailiwick_model::object::Delta;
 use bailiwick_model::report::impact::Impact;
-use bailiwick_model::stored::Delta;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 
@@ -196,10 +196,9 @@ mod tests {
 
     use bailiwick_model::ids::Tick;
     use bailiwick_model::object::{
-        Audience, ControlGrant, Membership, Meta, User, UserGroup, UserMore, UserType,
+        Audience, ControlGrant, Membership, Meta, Object, User, UserGroup, UserMore, UserType,
     };
     use bailiwick_model::place::{Bounds, Place};
-    use bailiwick_model::stored::Stored;
 
     use super::*;
 
@@ -246,7 +245,7 @@ mod tests {
             meta: Meta::default(),
             more: Some(Arc::new(more)),
         };
-        let objects = [Stored::UserGroup(Arc::new(group)), Stored::User(Arc::new(user))];
+        let objects = [Object::UserGroup(Arc::new(group)), Object::User(Arc::new(user))];
         let changes = objects
             .map(|object| Delta { before: Some(object.clone()), after: Some(object) })
             .to_vec();

@@ -2,8 +2,8 @@
 
 use bailiwick_model::ids::{OrgCode, Revision, RuleId, UserGroupId, UserId};
 use bailiwick_model::name::Name;
+use bailiwick_model::object::Object;
 use bailiwick_model::place::{Bounds, Place};
-use bailiwick_model::stored::Stored;
 use serde::{Deserialize, Serialize};
 
 use super::At;
@@ -36,7 +36,7 @@ pub struct RowsReply<Row> {
 
 /// Rules or hours in their stored form, so that a client can skip those that it cannot decode.
 #[doc(hidden)]
-pub type ObjectRowsReply = RowsReply<Stored>;
+pub type ObjectRowsReply = RowsReply<Object>;
 
 /// Selects rules, in the order of their IDs. Every given field must match.
 #[doc(hidden)]

@@ -8,8 +8,8 @@ use std::sync::Arc;
 use bailiwick_model::effects::{AuditHeader, Effects, Position, Step, Write};
 use bailiwick_model::erasure::Erasure;
 use bailiwick_model::ids::{RequestId, Tick};
+use bailiwick_model::object::Object;
 use bailiwick_model::outcome::Recorded;
-use bailiwick_model::stored::Stored;
 use bailiwick_model::version::VersionRange;
 use bytes::Bytes;
 use flate2::Compression;
@@ -89,7 +89,7 @@ impl StepRecord {
             Write::Remove(_) => None,
         });
         let rewritten = record.erasure.iter().flat_map(|erasure| &erasure.rewritten);
-        match written.chain(rewritten).find(|object| object.is_undecodable()).map(Stored::id) {
+        match written.chain(rewritten).find(|object| object.is_undecodable()).map(Object::id) {
             Some(id) => Err(Fault::new(
                 FaultKind::Newer,
                 PLACE,
@@ -231,7 +231,7 @@ mod tests {
         let step = |json: &str| {
             let what = format!("attachment:link:user:ann\n{json}").into();
             let link = Tombstone { org: "acme".parse().unwrap(), what, meta: Meta::default() };
-            Step { writes: vec![Write::Put(Stored::Tombstone(link.into()))], ..step_with_stores(0) }
+            Step { writes: vec![Write::Put(Object::Tombstone(link.into()))], ..step_with_stores(0) }
         };
         assert!(EncodedStep::new(step(r#"{"link":{"directory":"okta"}}"#)).is_ok());
         let error =

@@ -6,9 +6,9 @@ use std::collections::BTreeSet;
 
 use bailiwick_model::command::Actor;
 use bailiwick_model::ids::{ObjectId, OrgCode, Revision};
+use bailiwick_model::object::Delta;
 use bailiwick_model::outcome::AuditRow;
 use bailiwick_model::relations::{changes_group_sets, related_objects};
-use bailiwick_model::stored::Delta;
 
 use super::object;
 use crate::fault::Fault;

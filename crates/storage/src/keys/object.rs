@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use bailiwick_model::codec::{Fields, decode_tombstone};
 use bailiwick_model::ids::ObjectId;
-use bailiwick_model::stored::Stored;
+use bailiwick_model::object::Object;
 use serde::de::DeserializeOwned;
 
 use crate::codec::{frame, strict};
@@ -85,45 +85,45 @@ fn join(kind: u8, parts: &[&str]) -> Vec<u8> {
     key
 }
 
-pub(crate) fn value(object: &Stored) -> Vec<u8> {
+pub(crate) fn value(object: &Object) -> Vec<u8> {
     frame::wrap(VERSION, &body(object))
 }
 
 /// The object's fields without its kind. The content hash also covers these bytes.
-pub(crate) fn body(object: &Stored) -> Vec<u8> {
+pub(crate) fn body(object: &Object) -> Vec<u8> {
     strict::to_positional(&Fields(object))
 }
 
 /// Decodes a row, and checks that the object is stored under its own key.
-pub(crate) fn decode(key: &[u8], value: &[u8]) -> Result<Stored, Fault> {
+pub(crate) fn decode(key: &[u8], value: &[u8]) -> Result<Object, Fault> {
     let (_version, payload) = frame::unwrap(PLACE, VERSION, value)?;
 
     let kind = key.first().copied().unwrap_or(0);
     let object = match kind {
-        CLUSTER => Stored::Cluster(read(payload)?),
-        ORG => Stored::Org(read(payload)?),
-        ZONE => Stored::Zone(read(payload)?),
-        CONCEPT => Stored::Concept(read(payload)?),
-        RESOURCE => Stored::Resource(read(payload)?),
-        ENDPOINT => Stored::Endpoint(read(payload)?),
-        GROUP => Stored::Group(read(payload)?),
-        USER => Stored::User(read(payload)?),
-        STORE => Stored::Store(read(payload)?),
-        TILL => Stored::Till(read(payload)?),
-        CREDENTIAL => Stored::Credential(read(payload)?),
+        CLUSTER => Object::Cluster(read(payload)?),
+        ORG => Object::Org(read(payload)?),
+        ZONE => Object::Zone(read(payload)?),
+        CONCEPT => Object::Concept(read(payload)?),
+        RESOURCE => Object::Resource(read(payload)?),
+        ENDPOINT => Object::Endpoint(read(payload)?),
+        GROUP => Object::Group(read(payload)?),
+        USER => Object::User(read(payload)?),
+        STORE => Object::Store(read(payload)?),
+        TILL => Object::Till(read(payload)?),
+        CREDENTIAL => Object::Credential(read(payload)?),
         RETIRED => decode_tombstone(read(payload)?),
-        SCOPE => Stored::Scope(read(payload)?),
-        ENTITY => Stored::Entity(read(payload)?),
-        CONTROL => Stored::Control(read(payload)?),
-        USER_GROUP => Stored::UserGroup(read(payload)?),
-        SET => Stored::Set(read(payload)?),
-        ROLE => Stored::Role(read(payload)?),
-        APPLICATION => Stored::Application(read(payload)?),
-        OVERRIDE => Stored::Override(read(payload)?),
-        SETTINGS => Stored::Settings(read(payload)?),
-        PLATFORM => Stored::Platform(read(payload)?),
-        CLOCK => Stored::Clock(read(payload)?),
-        PROPOSAL => Stored::Proposal(read(payload)?),
+        SCOPE => Object::Scope(read(payload)?),
+        ENTITY => Object::Entity(read(payload)?),
+        CONTROL => Object::Control(read(payload)?),
+        USER_GROUP => Object::UserGroup(read(payload)?),
+        SET => Object::Set(read(payload)?),
+        ROLE => Object::Role(read(payload)?),
+        APPLICATION => Object::Application(read(payload)?),
+        OVERRIDE => Object::Override(read(payload)?),
+        SETTINGS => Object::Settings(read(payload)?),
+        PLATFORM => Object::Platform(read(payload)?),
+        CLOCK => Object::Clock(read(payload)?),
+        PROPOSAL => Object::Proposal(read(payload)?),
         unknown => {
             return Err(Fault::corrupt(PLACE, format_args!("unknown object kind {unknown}")));
         }

@@ -4,8 +4,7 @@ use std::sync::Arc;
 
 use bailiwick_model::command::Command;
 use bailiwick_model::issuer::*;
-use bailiwick_model::object::{Platform, Settings};
-use bailiwick_model::stored::Stored;
+use bailiwick_model::object::{Object, Platform, Settings};
 
 use super::{id, meta};
 
@@ -62,7 +61,7 @@ fn of_tenant() -> Issuer {
 }
 
 /// Each with the name of its golden file.
-pub(crate) fn objects() -> Vec<(&'static str, Stored)> {
+pub(crate) fn objects() -> Vec<(&'static str, Object)> {
     let platform = Platform {
         version: 8,
         issuer_hosts: vec!["login.example.com".into()],
@@ -75,13 +74,13 @@ pub(crate) fn objects() -> Vec<(&'static str, Stored)> {
         ..Settings::blank(id("acme"), meta())
     };
     vec![
-        ("object-settings-v1-issuers", Stored::Settings(Arc::new(settings(false)))),
-        ("object-settings-v1-issuers-approval", Stored::Settings(Arc::new(settings(true)))),
+        ("object-settings-v1-issuers", Object::Settings(Arc::new(settings(false)))),
+        ("object-settings-v1-issuers-approval", Object::Settings(Arc::new(settings(true)))),
         (
             "object-settings-v1-issuers-tenant",
-            Stored::Settings(Arc::new(Settings { issuers: vec![of_tenant()], ..settings(false) })),
+            Object::Settings(Arc::new(Settings { issuers: vec![of_tenant()], ..settings(false) })),
         ),
-        ("object-platform-v1-issuer-hosts", Stored::Platform(Arc::new(platform))),
+        ("object-platform-v1-issuer-hosts", Object::Platform(Arc::new(platform))),
     ]
 }
 

@@ -9,7 +9,6 @@ use bailiwick_model::object::*;
 use bailiwick_model::permission::{Action, Actions, ModuleGrant, Permission};
 use bailiwick_model::place::{Bounds, Place, PlaceLevel};
 use bailiwick_model::platform::*;
-use bailiwick_model::stored::Stored;
 
 use super::{id, meta};
 
@@ -64,11 +63,11 @@ fn grants() -> Vec<ModuleGrant> {
 }
 
 /// One of each kind, with the name of its golden file.
-pub(super) fn objects() -> Vec<(&'static str, Stored)> {
+pub(super) fn objects() -> Vec<(&'static str, Object)> {
     vec![
         (
             "object-scope-v1",
-            Stored::Scope(Arc::new(Scope {
+            Object::Scope(Arc::new(Scope {
                 org: org(),
                 id: id("audit.read all"),
                 description: "with a blank".into(),
@@ -78,7 +77,7 @@ pub(super) fn objects() -> Vec<(&'static str, Stored)> {
         ),
         (
             "object-entity-v1",
-            Stored::Entity(Arc::new(Entity {
+            Object::Entity(Arc::new(Entity {
                 org: org(),
                 id: id("ticket"),
                 name: id("Ticket"),
@@ -87,7 +86,7 @@ pub(super) fn objects() -> Vec<(&'static str, Stored)> {
         ),
         (
             "object-access-control-v1",
-            Stored::Control(Arc::new(Control {
+            Object::Control(Arc::new(Control {
                 org: org(),
                 id: id("tickets"),
                 name: id("Tickets"),
@@ -99,7 +98,7 @@ pub(super) fn objects() -> Vec<(&'static str, Stored)> {
         ),
         (
             "object-user-group-v1",
-            Stored::UserGroup(Arc::new(UserGroup {
+            Object::UserGroup(Arc::new(UserGroup {
                 org: org(),
                 id: id("pickers"),
                 name: id("Pickers"),
@@ -115,7 +114,7 @@ pub(super) fn objects() -> Vec<(&'static str, Stored)> {
         ),
         (
             "object-permission-set-v1",
-            Stored::Set(Arc::new(PermissionSet {
+            Object::Set(Arc::new(PermissionSet {
                 org: org(),
                 id: id("care"),
                 name: id("Care"),
@@ -126,7 +125,7 @@ pub(super) fn objects() -> Vec<(&'static str, Stored)> {
         ),
         (
             "object-role-v1",
-            Stored::Role(Arc::new(Role {
+            Object::Role(Arc::new(Role {
                 org: org(),
                 id: id("exporter"),
                 name: id("Exporter"),
@@ -140,7 +139,7 @@ pub(super) fn objects() -> Vec<(&'static str, Stored)> {
         ),
         (
             "object-application-v1",
-            Stored::Application(Arc::new(Application {
+            Object::Application(Arc::new(Application {
                 org: org(),
                 id: id("erp"),
                 name: id("ERP"),
@@ -157,7 +156,7 @@ pub(super) fn objects() -> Vec<(&'static str, Stored)> {
         ),
         (
             "object-break-glass-v1",
-            Stored::Override(Arc::new(Override {
+            Object::Override(Arc::new(Override {
                 org: org(),
                 store: id("north-7"),
                 group: id("pos"),
@@ -168,25 +167,25 @@ pub(super) fn objects() -> Vec<(&'static str, Stored)> {
         ),
         (
             "object-settings-v1",
-            Stored::Settings(Arc::new(Settings {
+            Object::Settings(Arc::new(Settings {
                 contact: Some("poc@example.com".into()),
                 least_privilege_registration: true,
                 ..Settings::blank(org(), meta())
             })),
         ),
-        ("object-platform-v1", Stored::Platform(Arc::new(platform()))),
+        ("object-platform-v1", Object::Platform(Arc::new(platform()))),
         (
             "object-clock-v1",
-            Stored::Clock(Arc::new(Clock { tick: Tick(1_700_000_000_900), meta: meta() })),
+            Object::Clock(Arc::new(Clock { tick: Tick(1_700_000_000_900), meta: meta() })),
         ),
     ]
 }
 
 /// Credentials of the kinds that came later.
-pub(super) fn credentials() -> Vec<(&'static str, Stored)> {
+pub(super) fn credentials() -> Vec<(&'static str, Object)> {
     let credential = |name: &str, kind, bounds| {
         let secret = Secret::TokenHash([u8::try_from(name.len()).unwrap(); 32]);
-        Stored::Credential(Arc::new(Credential {
+        Object::Credential(Arc::new(Credential {
             id: id(name),
             label: id("made later"),
             kind,

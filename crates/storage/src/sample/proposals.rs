@@ -5,8 +5,7 @@ use std::sync::Arc;
 
 use bailiwick_model::command::{Command, Field};
 use bailiwick_model::ids::{OrgCode, RequestId, Revision, Tick};
-use bailiwick_model::object::{Proposal, Settings};
-use bailiwick_model::stored::Stored;
+use bailiwick_model::object::{Object, Proposal, Settings};
 
 use super::{id, meta};
 
@@ -15,8 +14,8 @@ fn org() -> OrgCode {
 }
 
 /// A proposal of a command.
-pub(crate) fn proposal(command: Command) -> Stored {
-    Stored::Proposal(Arc::new(Proposal {
+pub(crate) fn proposal(command: Command) -> Object {
+    Object::Proposal(Arc::new(Proposal {
         org: org(),
         id: RequestId(0x018b_cfe5_6800_0000_0000_0000_0000_0009),
         maker: id("ann-laptop"),
@@ -30,7 +29,7 @@ pub(crate) fn proposal(command: Command) -> Stored {
 }
 
 /// Each with the name of its golden file, the proposal first.
-pub(crate) fn objects() -> Vec<(&'static str, Stored)> {
+pub(crate) fn objects() -> Vec<(&'static str, Object)> {
     let allocate = Command::Allocate {
         org: org(),
         stores: vec![id("north-7")],
@@ -41,7 +40,7 @@ pub(crate) fn objects() -> Vec<(&'static str, Stored)> {
     let settings = Settings { approval_required: true, ..Settings::blank(org(), meta()) };
     vec![
         ("object-proposal-v1", proposal(allocate)),
-        ("object-settings-v1-approval", Stored::Settings(Arc::new(settings))),
+        ("object-settings-v1-approval", Object::Settings(Arc::new(settings))),
     ]
 }
 

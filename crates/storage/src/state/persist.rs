@@ -8,9 +8,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bailiwick_model::ids::{RequestId, Revision};
+use bailiwick_model::object::{Delta, Object};
 use bailiwick_model::outcome::Recorded;
 use bailiwick_model::state::State;
-use bailiwick_model::stored::{Delta, Stored};
 use tokio::sync::oneshot;
 
 use super::{backfill, pruning};
@@ -127,7 +127,7 @@ const SYNC_EVERY: Duration = if cfg!(test) { Duration::MAX } else { Duration::fr
 /// The writes of several batches, with only the last value of each object and request.
 #[derive(Default)]
 struct Coalesced {
-    objects: BTreeMap<Vec<u8>, Option<Stored>>,
+    objects: BTreeMap<Vec<u8>, Option<Object>>,
     requests: BTreeMap<RequestId, Option<Arc<Recorded>>>,
     rows: Vec<Arc<Chained>>,
     jobs: Vec<Arc<Job>>,
@@ -458,8 +458,8 @@ impl Step for Persister {
 mod tests {
     use bailiwick_model::command::Actor;
     use bailiwick_model::ids::Tick;
+    use bailiwick_model::object::Delta;
     use bailiwick_model::outcome::{AuditRow, Outcome};
-    use bailiwick_model::stored::Delta;
 
     use super::*;
     use crate::engine::Op;

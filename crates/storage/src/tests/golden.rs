@@ -7,10 +7,9 @@ use std::sync::Arc;
 use bailiwick_model::audit_retention::{AuditRetention, Floor, Retention};
 use bailiwick_model::effects::{Effects, EntryId, Write};
 use bailiwick_model::ids::{RequestId, Revision, Tick};
-use bailiwick_model::object::Meta;
+use bailiwick_model::object::{Delta, Meta, Object};
 use bailiwick_model::outcome::AuditRow;
 use bailiwick_model::state::State;
-use bailiwick_model::stored::{Delta, Stored};
 use bailiwick_model::version::ClusterVersion;
 use sha2::{Digest, Sha256};
 
@@ -101,11 +100,11 @@ fn objects_with_what_they_got_later() {
 fn suspended_places() {
     for mut object in sample::objects() {
         let name = match &mut object {
-            Stored::Zone(zone) => {
+            Object::Zone(zone) => {
                 Arc::make_mut(zone).suspended = true;
                 "object-zone-v1-suspended"
             }
-            Stored::Concept(concept) => {
+            Object::Concept(concept) => {
                 Arc::make_mut(concept).suspended = true;
                 "object-concept-v1-suspended"
             }
@@ -155,7 +154,7 @@ fn issuers_of_tokens() {
 fn the_audit_retention() {
     let floor = Some(Floor { revision: Revision(7), head: [4; 32] });
     let (value, meta) = (Retention { days: Some(400), floor }, Meta::default());
-    let object = Stored::AuditRetention(Arc::new(AuditRetention { value, meta }));
+    let object = Object::AuditRetention(Arc::new(AuditRetention { value, meta }));
     let key = golden("object-audit-retention-v3-key", &keys::object::key(&object.id()));
     let value = golden("object-audit-retention-v3", &keys::object::value(&object));
     assert_eq!(keys::object::decode(&key, &value), Ok(object));

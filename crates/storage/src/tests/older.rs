@@ -5,11 +5,10 @@ use std::sync::Arc;
 
 use bailiwick_model::access::{Class, Level};
 use bailiwick_model::command::{Actor, Command};
-use bailiwick_model::object::{Endpoint, Group, GroupKind, Meta};
+use bailiwick_model::object::{Endpoint, Group, GroupKind, Meta, Object};
 use bailiwick_model::outcome::{Outcome, RejectionCode};
 use bailiwick_model::request::{Reason, Request, Subject};
 use bailiwick_model::state::State;
-use bailiwick_model::stored::Stored;
 use bailiwick_model::version::RULES;
 use bailiwick_plan::execute::execute;
 
@@ -19,8 +18,8 @@ use crate::engine::{Batch, Space};
 use crate::fault::FaultKind;
 use crate::keys;
 
-fn group(id_: &str, name: &str) -> Stored {
-    Stored::Group(Arc::new(Group {
+fn group(id_: &str, name: &str) -> Object {
+    Object::Group(Arc::new(Group {
         org: id("acme"),
         id: id(id_),
         name: id(name),
@@ -35,7 +34,7 @@ fn group(id_: &str, name: &str) -> Stored {
 
 /// Two groups that both show as `Kiosk`, one whose name shows nothing, and a template with text
 /// beside its parameter: what the rules let through at first.
-fn objects() -> Vec<(&'static str, Stored)> {
+fn objects() -> Vec<(&'static str, Object)> {
     // At first, text beside a parameter was part of it.
     let endpoint = Endpoint {
         org: id("acme"),
@@ -54,7 +53,7 @@ fn objects() -> Vec<(&'static str, Stored)> {
         ("object-access-group-v1-kiosk", group("kiosk", "Kiosk")),
         ("object-access-group-v1-kiosk-invisible", group("kiosk-2", "Kiosk\u{200b}")),
         ("object-access-group-v1-blank", group("group", "\u{3164}")),
-        ("object-endpoint-v1-verb", Stored::Endpoint(Arc::new(endpoint))),
+        ("object-endpoint-v1-verb", Object::Endpoint(Arc::new(endpoint))),
     ]
 }
 
@@ -112,7 +111,7 @@ async fn what_todays_rules_would_refuse_opens_and_works() {
             "{reference:?}"
         );
     }
-    let (_, Stored::Endpoint(verb)) = objects().remove(3) else {
+    let (_, Object::Endpoint(verb)) = objects().remove(3) else {
         unreachable!("the endpoint is the last")
     };
     assert_eq!(

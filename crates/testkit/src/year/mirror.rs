@@ -5,10 +5,9 @@ use std::sync::Arc;
 use bailiwick_policy::command::{Actor, Command, Envelope};
 use bailiwick_policy::execute::{Executed, execute};
 use bailiwick_policy::ids::{RequestId, Tick};
-use bailiwick_policy::object::{CredentialKind, Meta, Secret};
+use bailiwick_policy::object::{CredentialKind, Meta, Object, Secret};
 use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::state::State;
-use bailiwick_policy::stored::Stored;
 use bailiwick_policy::version::VersionRange;
 
 /// The reason given for every change. Break-glass requires one, and the audit shows it.
@@ -68,16 +67,16 @@ impl Mirror {
 
     /// The objects that the content hash covers: without times, authors, secrets, keys, codes and
     /// retired ids.
-    pub fn content(&self) -> Vec<Stored> {
-        let counts = |object: &Stored| match object {
-            Stored::Tombstone(_) | Stored::Clock(_) => false,
-            Stored::Credential(one) => !matches!(
+    pub fn content(&self) -> Vec<Object> {
+        let counts = |object: &Object| match object {
+            Object::Tombstone(_) | Object::Clock(_) => false,
+            Object::Credential(one) => !matches!(
                 one.kind,
                 CredentialKind::Application { .. } | CredentialKind::Invitation { .. }
             ),
             _other => true,
         };
-        let blank = |mut object: Stored| {
+        let blank = |mut object: Object| {
             *object.meta_mut() = Meta::default();
             object
         };

@@ -13,9 +13,9 @@ use std::collections::BTreeSet;
 
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::StoreCode;
+use bailiwick_policy::object::{Delta, Object};
 use bailiwick_policy::outcome::{AuditRow, Outcome, Rejection, RejectionCode};
 use bailiwick_policy::plan::inverse;
-use bailiwick_policy::stored::{Delta, Stored};
 
 use crate::random::SeededRng;
 use changes::Draw;
@@ -178,7 +178,7 @@ impl Year {
         let done = self.done.get(at)?;
         let undid = done.undid.and_then(|at| self.done.get(at));
         let secret = |change: &Delta| {
-            matches!(change.after.as_ref().or(change.before.as_ref()), Some(Stored::Credential(_)))
+            matches!(change.after.as_ref().or(change.before.as_ref()), Some(Object::Credential(_)))
         };
         if done.row.changes.iter().any(secret) {
             return Some(Excuse::Secret);
@@ -229,5 +229,5 @@ impl Excuse {
 fn makes_a_user(row: &AuditRow) -> bool {
     row.changes
         .iter()
-        .any(|change| matches!((&change.before, &change.after), (None, Some(Stored::User(_)))))
+        .any(|change| matches!((&change.before, &change.after), (None, Some(Object::User(_)))))
 }

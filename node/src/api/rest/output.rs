@@ -10,7 +10,7 @@ use axum::response::{IntoResponse, Response};
 use bailiwick_pdp::http::{REVISION, STALENESS};
 use bailiwick_policy::codec::IdKind;
 use bailiwick_policy::ids::{ObjectId, Revision};
-use bailiwick_policy::stored::AttachmentKind;
+use bailiwick_policy::object::AttachmentKind;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::Serialize;
 

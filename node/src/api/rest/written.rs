@@ -10,7 +10,7 @@ use axum::response::{IntoResponse, Response};
 use bailiwick_admin::results::change::{ChangeRecord, ImpactReport};
 use bailiwick_admin::results::time::Timestamp;
 use bailiwick_policy::ids::ObjectId;
-use bailiwick_policy::stored::Stored;
+use bailiwick_policy::object::Object;
 use bailiwick_rpc::api::PreviewReply;
 use bailiwick_rpc::token::Token;
 use schemars::JsonSchema;
@@ -134,7 +134,7 @@ impl<T> Shown<T> {
     }
 
     /// Like [`Self::object`], for a rule or opening hours.
-    pub fn stored(applied: &Applied, id: &ObjectId, view: fn(Stored) -> Option<T>) -> Self {
+    pub fn stored(applied: &Applied, id: &ObjectId, view: fn(Object) -> Option<T>) -> Self {
         let body = applied.snapshot.stored(id).and_then(view);
         Self { body, tagged: Some(id.clone()), location: None }
     }

@@ -10,8 +10,7 @@ use bailiwick_admin::policy_file::Standalone;
 use bailiwick_pdp::freshness::wall_clock;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{CredentialId, ObjectId, Tick};
-use bailiwick_policy::object::{CredentialKind, Secret};
-use bailiwick_policy::stored::{AttachmentEdit, AttachmentValue};
+use bailiwick_policy::object::{AttachmentEdit, AttachmentValue, CredentialKind, Secret};
 use bailiwick_rpc::token::Token;
 
 use super::READY_TIMEOUT;

@@ -8,10 +8,10 @@ use bailiwick_policy::erasure::Redactor;
 use bailiwick_policy::execute::{execute_with, is_retry};
 use bailiwick_policy::ids::{Revision, Tick};
 use bailiwick_policy::mutation::Submission;
+use bailiwick_policy::object::{Delta, Object};
 use bailiwick_policy::outcome::{Outcome, Rejection, RejectionCode};
 use bailiwick_policy::plan::{ClusterEvent, Plan, plan_submission};
 use bailiwick_policy::state::State;
-use bailiwick_policy::stored::{Delta, Stored};
 use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::ApiError;
 use bailiwick_storage::codec::{EncodedStep, StepError, encode_effects};
@@ -289,7 +289,7 @@ fn plan_or_plant(state: &State, submission: Submission<'_>, now: Tick) -> Result
     let mut plan = plan_submission(state, submission, now)?;
     if Planted::ScheduleStaysPending.is_active() {
         // A run changes the schedule's record, and keeps its other effects.
-        plan.changes.retain(|change| !matches!(change.before, Some(Stored::Record(_))));
+        plan.changes.retain(|change| !matches!(change.before, Some(Object::Record(_))));
     }
     Ok(plan)
 }

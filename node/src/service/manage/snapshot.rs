@@ -6,9 +6,9 @@ use bailiwick_pdp::Error;
 use bailiwick_policy::authority::rule_view::RuleView;
 use bailiwick_policy::authority::visibility::{Viewer, visible};
 use bailiwick_policy::ids::{ObjectId, OrgCode, Revision, UserGroupId, UserId};
+use bailiwick_policy::object::{AttachmentKind, AttachmentValue, Object};
 use bailiwick_policy::report::list::{self, Item, ListQuery};
 use bailiwick_policy::state::State;
-use bailiwick_policy::stored::{AttachmentKind, AttachmentValue, Stored};
 use bailiwick_reads::browse;
 
 use crate::service::access::Context;
@@ -66,15 +66,15 @@ impl Snapshot {
     }
 
     /// A rule as it was written, or opening hours. Neither has an [`Entry`].
-    pub fn stored(&self, id: &ObjectId) -> Option<Stored> {
+    pub fn stored(&self, id: &ObjectId) -> Option<Object> {
         let is_in_org = self.org.is_none() || id.org() == self.org.as_ref();
         let is_visible = is_in_org && visible(&self.viewer, &self.state, id);
 
         match self.state.get(id).filter(|_| is_visible)? {
-            Stored::Rule(rule) => {
-                self.state.orgs.get(&rule.org)?.written_rule(&rule.id).map(Stored::Rule)
+            Object::Rule(rule) => {
+                self.state.orgs.get(&rule.org)?.written_rule(&rule.id).map(Object::Rule)
             }
-            hours @ Stored::Hours(_) => Some(hours),
+            hours @ Object::Hours(_) => Some(hours),
             _other => None,
         }
     }

@@ -5,9 +5,8 @@ use std::sync::Arc;
 use bailiwick_policy::directory::{DirectoryGroup, DirectoryUser, Link};
 use bailiwick_policy::ids::{ApplicationId, ExternalId, ObjectId, Tick, UserGroupId, UserId};
 use bailiwick_policy::name::fold;
-use bailiwick_policy::object::Meta;
+use bailiwick_policy::object::{AttachmentKind, Meta};
 use bailiwick_policy::state::{EMAIL, Linked, OrgState, USER_GROUP};
-use bailiwick_policy::stored::AttachmentKind;
 
 use super::ProvisionError;
 

@@ -201,8 +201,7 @@ mod tests {
     use bailiwick_pdp::usage::Use;
     use bailiwick_policy::authority::visibility::Viewer;
     use bailiwick_policy::decide::request::{Ask, Context, Request, Subject};
-    use bailiwick_policy::object::{CredentialKind, Meta, Org, Scope, User, UserType};
-    use bailiwick_policy::stored::Stored;
+    use bailiwick_policy::object::{CredentialKind, Meta, Object, Org, Scope, User, UserType};
 
     use super::*;
 
@@ -241,7 +240,7 @@ mod tests {
                 own: false,
                 meta: Meta::default(),
             };
-            [Stored::Org(acme.into()), Stored::User(ann.into()), Stored::Scope(stock.into())]
+            [Object::Org(acme.into()), Object::User(ann.into()), Object::Scope(stock.into())]
                 .iter()
                 .for_each(|object| state.put(object));
             state

@@ -4,7 +4,7 @@
 use bailiwick_policy::action_table::{Row, Table};
 use bailiwick_policy::command::{Command, Field, PutMode, StoreRow};
 use bailiwick_policy::ids::ObjectId;
-use bailiwick_policy::stored::{AttachmentEdit, AttachmentValue};
+use bailiwick_policy::object::{AttachmentEdit, AttachmentValue};
 use bailiwick_testkit::corpus::ORG;
 
 use super::shops::STORES;

@@ -8,9 +8,9 @@ use std::time::Duration;
 use bailiwick_policy::decide::request::{Request, Subject};
 use bailiwick_policy::explain::explain;
 use bailiwick_policy::ids::{RequestId, Revision};
+use bailiwick_policy::object::Object;
 use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::state::State;
-use bailiwick_policy::stored::Stored;
 use bailiwick_rpc::api::At;
 use bailiwick_storage::AuditReader;
 
@@ -130,7 +130,7 @@ fn check_decisions(history: &History, rows: &[AuditRow]) {
     let (mut state, subjects) = (State::default(), subjects());
     for row in rows {
         for change in &row.changes {
-            if let Some(store @ Stored::Store(_)) = &change.before {
+            if let Some(store @ Object::Store(_)) = &change.before {
                 let reason = format_args!("{row:?} was planned on another state");
                 ensure(
                     Invariant::Agreement,

@@ -6,9 +6,8 @@ use bailiwick_policy::access::{Class, Grant, Levels, Narrow};
 use bailiwick_policy::command::GroupRef;
 use bailiwick_policy::ids::{OrgCode, ResourceId};
 use bailiwick_policy::name::{Name, has_words, search_form};
-use bailiwick_policy::object::{Group, GroupKind, Meta};
+use bailiwick_policy::object::{Group, GroupKind, Meta, Object};
 use bailiwick_policy::report::list::GroupFilter;
-use bailiwick_policy::stored::Stored;
 
 use super::allocate::group_cells;
 use super::grants::{self, EDIT, NEW, NEW_LIKE, Sheet};
@@ -306,7 +305,7 @@ pub static SHEET: Sheet = Sheet {
     command: group_command,
 };
 
-fn blank_group(org: OrgCode, name: Name) -> Option<Stored> {
+fn blank_group(org: OrgCode, name: Name) -> Option<Object> {
     let group = Group {
         org,
         id: grants::staged_id(&name)?,
@@ -318,7 +317,7 @@ fn blank_group(org: OrgCode, name: Name) -> Option<Stored> {
         grants: Arc::default(),
         meta: Meta::default(),
     };
-    Some(Stored::Group(Arc::new(group)))
+    Some(Object::Group(Arc::new(group)))
 }
 
 /// Builds the command that creates or edits the sheet's group.

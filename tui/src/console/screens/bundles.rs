@@ -6,10 +6,9 @@ use std::collections::BTreeMap;
 use bailiwick_policy::command::Reference;
 use bailiwick_policy::ids::OrgCode;
 use bailiwick_policy::name::Name;
-use bailiwick_policy::object::{Control, Meta, PermissionSet, Role};
+use bailiwick_policy::object::{Control, Meta, Object, PermissionSet, Role};
 use bailiwick_policy::permission::{Action, Actions, ModuleGrant};
 use bailiwick_policy::platform::PrivilegeKind;
-use bailiwick_policy::stored::Stored;
 
 use super::grants::{EDIT, NEW, NEW_LIKE, OPEN, Sheet, TICKS, staged_id};
 use super::matrices;
@@ -145,7 +144,7 @@ pub static SET_SHEET: Sheet = Sheet {
     command: set_command,
 };
 
-fn blank_set(org: OrgCode, name: Name) -> Option<Stored> {
+fn blank_set(org: OrgCode, name: Name) -> Option<Object> {
     let set = PermissionSet {
         org,
         id: staged_id(&name)?,
@@ -154,7 +153,7 @@ fn blank_set(org: OrgCode, name: Name) -> Option<Stored> {
         grants: Arc::default(),
         meta: Meta::default(),
     };
-    Some(Stored::Set(Arc::new(set)))
+    Some(Object::Set(Arc::new(set)))
 }
 
 fn action_of(column: u8) -> Actions {
@@ -236,7 +235,7 @@ pub static CONTROL_SHEET: Sheet = Sheet {
     command: control_command,
 };
 
-fn blank_control(org: OrgCode, name: Name) -> Option<Stored> {
+fn blank_control(org: OrgCode, name: Name) -> Option<Object> {
     let control = Control {
         org,
         id: staged_id(&name)?,
@@ -246,7 +245,7 @@ fn blank_control(org: OrgCode, name: Name) -> Option<Stored> {
         scopes: Arc::default(),
         meta: Meta::default(),
     };
-    Some(Stored::Control(Arc::new(control)))
+    Some(Object::Control(Arc::new(control)))
 }
 
 fn has_scope(item: &Item, scope: &str) -> bool {
@@ -305,7 +304,7 @@ pub static ROLE_SHEET: Sheet = Sheet {
     command: role_command,
 };
 
-fn blank_role(org: OrgCode, name: Name) -> Option<Stored> {
+fn blank_role(org: OrgCode, name: Name) -> Option<Object> {
     let role = Role {
         org,
         id: staged_id(&name)?,
@@ -314,7 +313,7 @@ fn blank_role(org: OrgCode, name: Name) -> Option<Stored> {
         rights: Arc::default(),
         meta: Meta::default(),
     };
-    Some(Stored::Role(Arc::new(role)))
+    Some(Object::Role(Arc::new(role)))
 }
 
 fn has_privilege(item: &Item, privilege: &str) -> bool {

@@ -3,9 +3,8 @@
 use bailiwick_policy::credential::Principal;
 use bailiwick_policy::ids::CredentialId;
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
-use bailiwick_policy::object::{Credential, CredentialKind};
+use bailiwick_policy::object::{AttachmentKind, Credential, CredentialKind};
 use bailiwick_policy::report::abilities::Ability;
-use bailiwick_policy::stored::AttachmentKind;
 use bailiwick_rpc::api::AttachmentsRequest;
 
 use super::home::is_operator;

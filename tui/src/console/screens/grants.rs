@@ -14,8 +14,7 @@ use std::mem::discriminant;
 use bailiwick_policy::access::Narrow;
 use bailiwick_policy::ids::{GroupId, OrgCode, Revision};
 use bailiwick_policy::name::Name;
-use bailiwick_policy::object::GroupKind;
-use bailiwick_policy::stored::Stored;
+use bailiwick_policy::object::{GroupKind, Object};
 use bailiwick_rpc::api::{AuditEntry, AuditQuery, GetReply};
 
 use self::cells::Selection;
@@ -46,7 +45,7 @@ pub struct Sheet {
     /// The screen that lists the bundles.
     pub view: View,
     /// Creates a bundle of this name that grants nothing.
-    pub blank: fn(OrgCode, Name) -> Option<Stored>,
+    pub blank: fn(OrgCode, Name) -> Option<Object>,
     pub rows: List,
     /// The heading of the rows.
     pub row: &'static str,
@@ -319,12 +318,12 @@ pub fn bundle_of(item: &Item) -> Option<Bundle> {
 }
 
 /// Wraps a stored bundle in a list item whose counts are zero.
-pub fn item_of(object: Stored) -> Option<Item> {
+pub fn item_of(object: Object) -> Option<Item> {
     Some(match object {
-        Stored::Group(group) => Item::Group { group, explicit: 0, inherited: 0, default: false },
-        Stored::Set(set) => Item::Set { set, standard: false, users: 0 },
-        Stored::Control(control) => Item::Control { control, predefined: false, groups: 0 },
-        Stored::Role(role) => {
+        Object::Group(group) => Item::Group { group, explicit: 0, inherited: 0, default: false },
+        Object::Set(set) => Item::Set { set, standard: false, users: 0 },
+        Object::Control(control) => Item::Control { control, predefined: false, groups: 0 },
+        Object::Role(role) => {
             Item::Role { role, predefined: false, internal: false, users: 0, applications: 0 }
         }
         _ => return None,

@@ -5,7 +5,7 @@ use bailiwick_policy::labels::{
     InvalidLabel, LabelKey, LabelValue, Labels, difference, parse_edit,
 };
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
-use bailiwick_policy::stored::AttachmentKind;
+use bailiwick_policy::object::AttachmentKind;
 use bailiwick_rpc::api::AttachmentsRequest;
 
 use super::prelude::*;

@@ -4,8 +4,8 @@
 
 use bailiwick_policy::ids::Revision;
 use bailiwick_policy::mutation::Mutation;
+use bailiwick_policy::object::{Delta, Object};
 use bailiwick_policy::outcome::RejectionCode;
-use bailiwick_policy::stored::{Delta, Stored};
 use bailiwick_rpc::api::{PreviewReply, RejectionBody};
 use ratatui::style::Style;
 
@@ -499,7 +499,7 @@ fn changes_section(model: &Model, staged: &Staged) -> Vec<TextLine> {
 }
 
 fn creates_proposal(delta: Delta) -> bool {
-    matches!((delta.before, delta.after), (None, Some(Stored::Proposal(_))))
+    matches!((delta.before, delta.after), (None, Some(Object::Proposal(_))))
 }
 
 /// The summary of a preview, its warnings, and its impact in detail.

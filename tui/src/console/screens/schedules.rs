@@ -3,9 +3,9 @@
 use bailiwick_admin::results::schedules::BasisRecord;
 use bailiwick_admin::schedule::{describe_distance, local_time};
 use bailiwick_policy::ids::Tick;
+use bailiwick_policy::object::RecordId;
 use bailiwick_policy::report::overview::ScheduleSummary;
 use bailiwick_policy::schedule::{ScheduleCommand, ScheduleStatus};
-use bailiwick_policy::stored::RecordId;
 use bailiwick_rpc::api::{SchedulesReply, SchedulesRequest};
 use bailiwick_rpc::call::{DeferredPreviewReply, DeferredPreviewRequest};
 use ratatui::style::Style;

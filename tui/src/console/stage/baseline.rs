@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bailiwick_admin::results::object::ObjectRecord;
 use bailiwick_policy::ids::{ObjectId, Revision};
-use bailiwick_policy::stored::Stored;
+use bailiwick_policy::object::Object;
 use bailiwick_rpc::api::PreviewReply;
 use serde_json::Value;
 
@@ -13,14 +13,14 @@ use crate::show::fields;
 
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Baseline {
-    objects: BTreeMap<ObjectId, Stored>,
+    objects: BTreeMap<ObjectId, Object>,
     /// Descriptions of others' edits that the change leaves intact.
     pub kept: BTreeSet<String>,
 }
 
 impl Baseline {
     /// Records an object, unless an earlier version of it is recorded.
-    pub fn record(&mut self, object: Stored) {
+    pub fn record(&mut self, object: Object) {
         self.objects.entry(object.id()).or_insert(object);
     }
 
@@ -71,7 +71,7 @@ impl Baseline {
 
 /// A copy of a preview that has read the baseline's versions of the `outdated` objects. Each of
 /// these comes with its position among the preview's changes.
-fn preview_on_baseline(reply: &PreviewReply, outdated: Vec<(usize, Stored)>) -> PreviewReply {
+fn preview_on_baseline(reply: &PreviewReply, outdated: Vec<(usize, Object)>) -> PreviewReply {
     let mut earlier = reply.clone();
     for (at, base) in outdated {
         if let Some((_, revision)) = earlier.reads.iter_mut().find(|(id, _)| *id == base.id()) {
@@ -85,7 +85,7 @@ fn preview_on_baseline(reply: &PreviewReply, outdated: Vec<(usize, Stored)>) -> 
 }
 
 /// The names of the parts in which two versions of an object differ.
-fn changed_parts(before: &Stored, after: Option<&Stored>) -> BTreeSet<String> {
+fn changed_parts(before: &Object, after: Option<&Object>) -> BTreeSet<String> {
     let before = parts(before);
     let after = after.map(parts).unwrap_or_default();
     let names = before.keys().chain(after.keys());
@@ -93,7 +93,7 @@ fn changed_parts(before: &Stored, after: Option<&Stored>) -> BTreeSet<String> {
 }
 
 /// The parts of an object that can be edited independently: its fields, and each entry of a list.
-fn parts(object: &Stored) -> BTreeMap<String, Value> {
+fn parts(object: &Object) -> BTreeMap<String, Value> {
     const METADATA: [&str; 3] = ["updated_by", "updated_at", "revision"];
     let Value::Object(record) = fields(&ObjectRecord::from(object)) else { return BTreeMap::new() };
 

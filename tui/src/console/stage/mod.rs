@@ -21,7 +21,7 @@ use std::sync::OnceLock;
 use bailiwick_policy::command::{Command, GroupRef};
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision, StoreCode, ZoneCode};
 use bailiwick_policy::limits::ALLOCATE_STORES_MAX;
-use bailiwick_policy::stored::Stored;
+use bailiwick_policy::object::Object;
 use bailiwick_rpc::api::{PreviewReply, RejectionBody};
 use serde_bytes::ByteBuf;
 
@@ -204,10 +204,10 @@ impl Stage {
     }
 
     /// Records an object in the baselines of the edits that are about it.
-    fn record(&mut self, object: &Stored) {
+    fn record(&mut self, object: &Object) {
         let id = object.id();
         let naming: Vec<StagedId> = match object {
-            Stored::Store(store) => {
+            Object::Store(store) => {
                 self.edits_naming(&store.code).map(|(staged, _)| staged.id).collect()
             }
             _ => Vec::new(),

@@ -8,10 +8,10 @@
 use bailiwick_policy::command::{Command, PutMode};
 use bailiwick_policy::ids::{ObjectId, RequestId, Revision, StoreCode, Tick, UserId};
 use bailiwick_policy::mutation::Mutation;
+use bailiwick_policy::object::Object;
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::plan::is_undoable;
 use bailiwick_policy::reassignment::Reassignment;
-use bailiwick_policy::stored::Stored;
 use bailiwick_reads::delivery::UNREACHABLE;
 use bailiwick_rpc::api::{
     OutcomeReply, PreviewReply, PreviewRequest, Receipt, RejectionBody, SubmitReply, SubmitRequest,
@@ -103,7 +103,7 @@ pub fn staged(model: &mut Model, result: Result<(), &'static str>, text: impl In
     }
 
     let rows = model.rows(QueryKey::Rows(model.view, 0)).iter().cloned().filter_map(object_of);
-    let shown: Vec<Stored> = rows.chain(model.org_record.clone().map(Stored::Org)).collect();
+    let shown: Vec<Object> = rows.chain(model.org_record.clone().map(Object::Org)).collect();
     for object in &shown {
         model.stage.record(object);
     }

@@ -3,8 +3,7 @@
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::impact::Impact;
-use bailiwick_policy::object::{User, UserType};
-use bailiwick_policy::stored::{Delta, Stored};
+use bailiwick_policy::object::{Delta, Object, User, UserType};
 use bailiwick_rpc::api::PreviewReply;
 
 use crate::irreversible::is_irreversible;
@@ -39,7 +38,7 @@ impl Risk {
 /// Whether its preview is confirmation enough: nobody loses access, nobody gains a way to administer
 /// or to sign in, and there is no warning.
 pub fn is_harmless(command: &Command, reply: &PreviewReply) -> bool {
-    let is_credential = |change: &Delta| matches!(change.after, Some(Stored::Credential(_)));
+    let is_credential = |change: &Delta| matches!(change.after, Some(Object::Credential(_)));
 
     Risk::assess(command, reply) == Risk::Plain
         && reply.warnings.is_empty()
@@ -50,9 +49,9 @@ pub fn is_harmless(command: &Command, reply: &PreviewReply) -> bool {
 /// The users whom a change makes admins or owners.
 pub fn appointed(reply: &PreviewReply) -> impl Iterator<Item = &User> {
     reply.changes.iter().filter_map(|change| {
-        let Some(Stored::User(user)) = &change.after else { return None };
+        let Some(Object::User(user)) = &change.after else { return None };
         let is_kept =
-            matches!(&change.before, Some(Stored::User(old)) if old.user_type == user.user_type);
+            matches!(&change.before, Some(Object::User(old)) if old.user_type == user.user_type);
 
         (user.user_type != UserType::Standard && !is_kept).then_some(&**user)
     })

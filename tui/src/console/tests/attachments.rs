@@ -4,7 +4,7 @@ use bailiwick_admin::action_table::parse_row;
 use bailiwick_policy::action_table::Table;
 use bailiwick_policy::codec::Compound;
 use bailiwick_policy::ids::ObjectId;
-use bailiwick_policy::stored::{AttachmentEdit, AttachmentValue};
+use bailiwick_policy::object::{AttachmentEdit, AttachmentValue};
 
 use super::changes::{assert_shows, title};
 use super::driver::Driver;

@@ -4,7 +4,7 @@ use bailiwick_policy::codec::Compound;
 use bailiwick_policy::command::{Command, PutMode, StoreRow};
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::labels::parse_edit;
-use bailiwick_policy::stored::AttachmentEdit;
+use bailiwick_policy::object::AttachmentEdit;
 
 use super::changes::{assert_shows, title};
 use super::driver::Driver;

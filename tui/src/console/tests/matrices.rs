@@ -3,10 +3,9 @@
 use bailiwick_policy::access::{Class, Grant, Levels, Narrow};
 use bailiwick_policy::command::{Assign, Command, EndpointRow, Field, PutMode, Verb};
 use bailiwick_policy::ids::{ObjectId, Tick};
-use bailiwick_policy::object::{CredentialKind, Meta, Secret};
+use bailiwick_policy::object::{CredentialKind, Meta, Object, Secret};
 use bailiwick_policy::permission::ModuleGrant;
 use bailiwick_policy::place::Bounds;
-use bailiwick_policy::stored::Stored;
 
 use super::driver::{Driver, event_of};
 use super::records::{id, staffed};
@@ -509,7 +508,7 @@ const EDITS: [[&str; 5]; 9] = [
 ];
 
 /// The objects that the edits change, without their timestamps.
-fn edited_objects(world: &Fake) -> Vec<Stored> {
+fn edited_objects(world: &Fake) -> Vec<Object> {
     let ids = [
         ObjectId::Group(id(ORG), id("pop-up")),
         ObjectId::Set(id(ORG), id("store-desk")),

@@ -12,8 +12,8 @@ pub mod suggest;
 use std::fmt;
 use std::sync::Arc;
 
+use bailiwick_policy::object::Object;
 use bailiwick_policy::report::list::Item;
-use bailiwick_policy::stored::Stored;
 use crossterm::event::{KeyCode, KeyEvent};
 
 pub(super) use self::draw::draw;
@@ -54,7 +54,7 @@ pub struct Form {
     pub error: Option<String>,
     pub about: Option<Item>,
     /// The other objects as they were when the form was opened. A later edit of them conflicts.
-    pub seen: Vec<Stored>,
+    pub seen: Vec<Object>,
     pub submit: Submit,
     pub builder: Option<Builder>,
     /// Whether lines that weren't changed are left out of the command line. A line that was emptied

@@ -8,7 +8,7 @@ use bailiwick_policy::codec::Compound;
 use bailiwick_policy::command::{Command, Field, PutMode, StoreRow};
 use bailiwick_policy::ids::{ObjectId, OrgCode};
 use bailiwick_policy::limits::{IMPORT_ROWS_MAX, SCHEDULE_BYTES_MAX};
-use bailiwick_policy::stored::AttachmentEdit;
+use bailiwick_policy::object::AttachmentEdit;
 use bailiwick_rpc::api::encode_command;
 
 use super::parsed::{ParsedFile, Rows};

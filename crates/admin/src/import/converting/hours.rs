@@ -17,9 +17,8 @@ use bailiwick_policy::limits::HOURS_WINDOWS_MAX;
 use bailiwick_policy::model::hours::{Hours, Opening};
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::name::abbreviate;
-use bailiwick_policy::object::Meta;
+use bailiwick_policy::object::{Delta, Meta, Object};
 use bailiwick_policy::place::Place;
-use bailiwick_policy::stored::{Delta, Stored};
 
 use self::week::Week;
 use super::notes::Notes;
@@ -68,8 +67,8 @@ impl StoreHours {
             let place = Place::Store(store);
             let meta = Meta::default();
             let after = opening.map(|opening| Hours { org: org.clone(), place, opening, meta });
-            let before = before.cloned().map(Stored::from);
-            self.changes.push(Delta { before, after: after.map(Stored::from) });
+            let before = before.cloned().map(Object::from);
+            self.changes.push(Delta { before, after: after.map(Object::from) });
         }
         Ok(())
     }

@@ -9,9 +9,8 @@ use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::impact::{among, counted};
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
-use bailiwick_policy::object::{Audience, User, UserType};
+use bailiwick_policy::object::{AttachmentKind, AttachmentValue, Audience, User, UserType};
 use bailiwick_policy::report::list::{Item, List};
-use bailiwick_policy::stored::{AttachmentKind, AttachmentValue};
 
 use super::{existing, read_attachments};
 use crate::args::{LayoutFlags, LinkArgs, UnlinkArgs};

@@ -7,8 +7,8 @@ use bailiwick_policy::ids::RuleId;
 use bailiwick_policy::impact::among;
 use bailiwick_policy::model::access_rule::RuleTerms;
 use bailiwick_policy::model::local_limits::written_changes;
+use bailiwick_policy::object::{Attachment, AttachmentValue, Delta, Object};
 use bailiwick_policy::report::limit::Limit;
-use bailiwick_policy::stored::{Attachment, AttachmentValue, Delta, Stored};
 use bailiwick_rpc::api::PreviewReply;
 
 /// The most lines, so that the warnings below them stay on the screen.
@@ -32,29 +32,29 @@ pub fn highlights(reply: &PreviewReply) -> Vec<String> {
 }
 
 fn limit_lines(change: &Delta) -> Vec<String> {
-    if let Some((rule, _)) = change.object().and_then(Stored::local_limits) {
+    if let Some((rule, _)) = change.object().and_then(Object::local_limits) {
         return local_limit_lines(&rule, change);
     }
 
     match (&change.before, &change.after) {
-        (Some(Stored::Rule(old)), Some(Stored::Rule(new))) => {
+        (Some(Object::Rule(old)), Some(Object::Rule(new))) => {
             let change = describe_change(&limit_of(&old.terms), &limit_of(&new.terms));
             Vec::from_iter(change.map(|change| format!("~ {}: {change}", extent(&new.terms))))
         }
-        (None, Some(Stored::Rule(new))) => {
+        (None, Some(Object::Rule(new))) => {
             vec![format!("+ {}: {}", extent(&new.terms), limit_of(&new.terms))]
         }
-        (Some(Stored::Rule(old)), None) => {
+        (Some(Object::Rule(old)), None) => {
             vec![format!("- {}: {}", extent(&old.terms), limit_of(&old.terms))]
         }
-        (Some(Stored::Attachment(old)), Some(Stored::Attachment(new))) => row_lines(old, new),
+        (Some(Object::Attachment(old)), Some(Object::Attachment(new))) => row_lines(old, new),
         _ => Vec::new(),
     }
 }
 
 fn local_limit_lines(rule: &RuleId, change: &Delta) -> Vec<String> {
     let [before, after] = [&change.before, &change.after].map(|side| {
-        let all = side.as_ref().and_then(Stored::local_limits);
+        let all = side.as_ref().and_then(Object::local_limits);
         all.map(|(_, all)| all.limits.clone()).unwrap_or_default()
     });
 
@@ -139,9 +139,9 @@ fn assignment_lines(changes: &[Delta]) -> Vec<String> {
 type Assignment = (u8, String);
 
 /// What is assigned to an object, if it is an active user.
-fn assignments(object: Option<&Stored>) -> BTreeSet<Assignment> {
+fn assignments(object: Option<&Object>) -> BTreeSet<Assignment> {
     let more = match object {
-        Some(Stored::User(user)) if user.active => user.more(),
+        Some(Object::User(user)) if user.active => user.more(),
         _ => return BTreeSet::new(),
     };
 

@@ -7,8 +7,8 @@ use std::path::Path;
 
 use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
 use bailiwick_policy::impact::counted;
+use bailiwick_policy::object::Object;
 use bailiwick_policy::report::list::{Item, List};
-use bailiwick_policy::stored::Stored;
 use bailiwick_rpc::api::{AUDIT_PAGE_MAX, AuditQuery, Receipt};
 use itertools::Itertools;
 use serde::{Deserialize, Serialize};
@@ -107,7 +107,7 @@ async fn last_restore(context: &Context<'_>) -> Result<Restore, CliError> {
     loop {
         let page = history::read(context.api, query.clone()).await?.page;
         for entry in page.entries.iter().filter(|entry| entry.command == "cluster restore") {
-            if let Some(Stored::Cluster(cluster)) =
+            if let Some(Object::Cluster(cluster)) =
                 entry.changes.first().and_then(|it| it.after.as_ref())
             {
                 let incarnation = cluster.incarnation;

@@ -3,7 +3,7 @@
 use bailiwick_policy::codec::Compound;
 use bailiwick_policy::directory::Link;
 use bailiwick_policy::ids::ObjectId;
-use bailiwick_policy::stored::{AttachmentEdit, AttachmentValue};
+use bailiwick_policy::object::{AttachmentEdit, AttachmentValue};
 use serde_json::json;
 
 use super::import_options::{fields, import, imported, refused};

@@ -9,12 +9,11 @@ use std::collections::BTreeSet;
 
 use bailiwick_model::cell::Cell;
 use bailiwick_model::ids::{EndpointId, GroupId, ObjectId, ScopeId};
-use bailiwick_model::object::{Group, Routes};
+use bailiwick_model::object::{Delta, Group, Routes};
 use bailiwick_model::place::Place;
 use bailiwick_model::platform::ScopeLevel;
 use bailiwick_model::scopes;
 use bailiwick_model::state::OrgState;
-use bailiwick_model::stored::Delta;
 
 use super::holder::Right;
 use super::{Delegation, Snapshot};

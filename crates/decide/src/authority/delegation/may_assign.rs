@@ -7,9 +7,8 @@
 //! disables the exemption.
 
 use bailiwick_model::ids::{ObjectId, UserGroupId};
-use bailiwick_model::object::{Credential, CredentialKind, Meta, User};
+use bailiwick_model::object::{AttachmentKind, Credential, CredentialKind, Meta, User};
 use bailiwick_model::place::{Bounds, Place};
-use bailiwick_model::stored::AttachmentKind;
 use bailiwick_model::temporary_places::has_time_left;
 
 use super::Delegation;

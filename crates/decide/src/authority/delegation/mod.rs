@@ -39,7 +39,8 @@ use std::collections::BTreeSet;
 use bailiwick_model::admin_module::AdminModule;
 use bailiwick_model::ids::{ApplicationId, GroupId, ObjectId, UserGroupId, UserId};
 use bailiwick_model::object::{
-    Application, Credential, CredentialKind, Group, Org, Store, User, UserGroup,
+    Application, Attachment, Credential, CredentialKind, Delta, Grants, Group, Object, Org, Store,
+    User, UserGroup,
 };
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::permission::Action;
@@ -47,7 +48,6 @@ use bailiwick_model::place::Place;
 use bailiwick_model::place_set::PlaceSet;
 use bailiwick_model::scopes::tighter;
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::stored::{Attachment, Delta, Grants, Stored};
 
 #[doc(hidden)]
 pub use self::giver::Giver;
@@ -156,59 +156,59 @@ impl<'a> Delegation<'a> {
 
         let org = self.after.org;
         match object {
-            Stored::User(user) => {
+            Object::User(user) => {
                 recipients.users.insert(&user.id);
             }
-            Stored::UserGroup(group) => {
+            Object::UserGroup(group) => {
                 recipients.groups.insert(&group.id);
             }
-            Stored::Application(application) => {
+            Object::Application(application) => {
                 recipients.applications.insert(&application.id);
             }
-            Stored::Set(set) => {
+            Object::Set(set) => {
                 recipients.users.extend(org.set_users.get(&set.id).into_iter().flatten());
                 recipients.groups.extend(org.attachments.groups_with_set(set.id.as_str()));
             }
-            Stored::Attachment(attachment) => {
+            Object::Attachment(attachment) => {
                 self.route_attachment(change, attachment, recipients, excess);
             }
-            Stored::Role(role) => {
+            Object::Role(role) => {
                 recipients.users.extend(org.role_users.get(&role.id).into_iter().flatten());
                 let applications = org.role_applications.get(&role.id);
                 recipients.applications.extend(applications.into_iter().flatten());
             }
-            Stored::Control(control) => {
+            Object::Control(control) => {
                 let groups = org.control_groups.get(&control.id);
                 recipients.groups.extend(groups.into_iter().flatten());
             }
-            Stored::Credential(credential) => {
+            Object::Credential(credential) => {
                 excess.extend(self.credential_excess(change.before.as_ref(), credential));
             }
-            Stored::Store(store) => excess.extend(self.store_excess(store)),
-            Stored::Org(settings) => excess.extend(self.default_group_excess(settings)),
-            Stored::Group(group) => excess.extend(self.cells_excess(group)),
+            Object::Store(store) => excess.extend(self.store_excess(store)),
+            Object::Org(settings) => excess.extend(self.default_group_excess(settings)),
+            Object::Group(group) => excess.extend(self.cells_excess(group)),
             // Endpoints take calls from each other, so `endpoints_excess` checks them together.
-            Stored::Endpoint(_) => {}
+            Object::Endpoint(_) => {}
             // A proposal is checked with its author's rights when it is approved.
-            Stored::Proposal(_) => {}
+            Object::Proposal(_) => {}
             // A user other than an owner can only take a removed place out of a rule.
-            Stored::Rule(_) | Stored::Hours(_) => {}
+            Object::Rule(_) | Object::Hours(_) => {}
             // These grant nothing by themselves.
-            Stored::Tombstone(_)
-            | Stored::Record(_)
-            | Stored::Erasure(_)
-            | Stored::AuditRetention(_)
-            | Stored::Zone(_)
-            | Stored::Concept(_)
-            | Stored::Till(_)
-            | Stored::Resource(_)
-            | Stored::Scope(_)
-            | Stored::Entity(_)
-            | Stored::Override(_)
-            | Stored::Settings(_)
-            | Stored::Cluster(_)
-            | Stored::Platform(_)
-            | Stored::Clock(_) => {}
+            Object::Tombstone(_)
+            | Object::Record(_)
+            | Object::Erasure(_)
+            | Object::AuditRetention(_)
+            | Object::Zone(_)
+            | Object::Concept(_)
+            | Object::Till(_)
+            | Object::Resource(_)
+            | Object::Scope(_)
+            | Object::Entity(_)
+            | Object::Override(_)
+            | Object::Settings(_)
+            | Object::Cluster(_)
+            | Object::Platform(_)
+            | Object::Clock(_) => {}
         }
     }
 
@@ -284,11 +284,11 @@ impl<'a> Delegation<'a> {
 
     /// Whoever issues a credential can use it, so a credential that is new, restored or extended
     /// grants all access of its subject.
-    fn credential_excess(&self, old: Option<&Stored>, credential: &Credential) -> Vec<String> {
+    fn credential_excess(&self, old: Option<&Object>, credential: &Credential) -> Vec<String> {
         if credential.revoked {
             return Vec::new();
         }
-        if let Some(Stored::Credential(old)) = old
+        if let Some(Object::Credential(old)) = old
             && !old.revoked
             && tighter(old.bounds, credential.bounds) == credential.bounds
         {
@@ -308,8 +308,8 @@ impl<'a> Delegation<'a> {
     /// What the giver would gain by authenticating as a user or an application.
     fn subject_excess(&self, subject: &ObjectId) -> Vec<String> {
         match self.after.state.get(subject) {
-            Some(Stored::Application(application)) => self.application_excess(None, &application),
-            Some(Stored::User(user)) if user.id != self.giver.user.id => {
+            Some(Object::Application(application)) => self.application_excess(None, &application),
+            Some(Object::User(user)) if user.id != self.giver.user.id => {
                 self.user_excess(None, &user, Exemption::None)
             }
             _other => Vec::new(),

@@ -14,15 +14,14 @@ use crate::access_rule::{AccessRule, RuleTerms, unused_id};
 use crate::ceiling::Ceiling;
 use crate::condition::Decimal;
 use crate::ids::{ObjectId, RuleId, Tick};
-use crate::object::Meta;
+use crate::object::{Meta, Object};
 use crate::place::{Bounds, Place};
 use crate::scopes::overlap;
 use crate::state::{OrgState, State};
-use crate::stored::Stored;
 use crate::temporary_places::has_time_left;
 
 /// New versions of objects, where `None` removes one.
-pub type Rewrites = BTreeMap<ObjectId, Option<Stored>>;
+pub type Rewrites = BTreeMap<ObjectId, Option<Object>>;
 
 /// Returns the objects that must change for a rule to decide by `limits`: the rule, its derived
 /// rules and its attachment. Expanding the result changes nothing. New objects get `meta`.
@@ -60,7 +59,7 @@ pub fn expand(
     for (id, terms) in rules {
         if org.rules.get(id.as_str()).is_none_or(|stored| stored.terms != terms) {
             let rule =
-                Stored::from(AccessRule { org: code.clone(), id, terms, meta: meta.clone() });
+                Object::from(AccessRule { org: code.clone(), id, terms, meta: meta.clone() });
             rewrites.insert(rule.id(), Some(rule));
         }
     }

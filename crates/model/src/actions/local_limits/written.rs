@@ -8,9 +8,8 @@ use super::{LocalLimit, LocalLimits};
 use crate::access_rule::{AccessRule, RuleTerms};
 use crate::codec::IdKind;
 use crate::ids::{OrgCode, RuleId};
-use crate::object::Meta;
+use crate::object::{Attachment, AttachmentValue, Delta, Meta, Object};
 use crate::state::{OrgState, State};
-use crate::stored::{Attachment, AttachmentValue, Delta, Stored};
 
 /// What a derived rule stands for.
 #[derive(Clone, Copy, Debug)]
@@ -35,7 +34,7 @@ impl LocalLimits {
     }
 }
 
-impl Stored {
+impl Object {
     /// The rule and its limits, if this is their attachment.
     pub fn local_limits(&self) -> Option<(RuleId, &LocalLimits)> {
         self.attachment()?.local_limits()
@@ -43,7 +42,7 @@ impl Stored {
 }
 
 impl Attachment {
-    /// See [`Stored::local_limits`].
+    /// See [`Object::local_limits`].
     pub fn local_limits(&self) -> Option<(RuleId, &LocalLimits)> {
         let AttachmentValue::Limits(limits) = &self.value else { return None };
         let IdKind::Rule(rule) = self.target.classify() else { return None };
@@ -129,7 +128,7 @@ pub fn written_changes(changes: &[Delta]) -> Cow<'_, [Delta]> {
 struct Side<'a>(BTreeMap<(&'a OrgCode, RuleId), &'a LocalLimits>);
 
 impl<'a> Side<'a> {
-    fn new(objects: impl Iterator<Item = &'a Stored>) -> Self {
+    fn new(objects: impl Iterator<Item = &'a Object>) -> Self {
         let limits = objects.filter_map(|object| {
             let (rule, limits) = object.local_limits()?;
             Some(((object.org()?, rule), limits))
@@ -138,11 +137,11 @@ impl<'a> Side<'a> {
     }
 
     /// `None` for a derived rule.
-    fn written(&self, object: &Stored) -> Option<Stored> {
+    fn written(&self, object: &Object) -> Option<Object> {
         if let Some((_, limits)) = object.local_limits() {
             return Some(written_object(object, limits));
         }
-        let Stored::Rule(rule) = object else { return Some(object.clone()) };
+        let Object::Rule(rule) = object else { return Some(object.clone()) };
 
         for ((_, general), limits) in self.0.iter().filter(|((org, _), _)| **org == rule.org) {
             if *general == rule.id {
@@ -157,10 +156,10 @@ impl<'a> Side<'a> {
 }
 
 /// The written form of a general rule, or of the attachment with its limits.
-fn written_object(object: &Stored, limits: &LocalLimits) -> Stored {
+fn written_object(object: &Object, limits: &LocalLimits) -> Object {
     match object {
-        Stored::Rule(rule) => Stored::Rule(limits.written_rule(rule)),
-        Stored::Attachment(attachment) => {
+        Object::Rule(rule) => Object::Rule(limits.written_rule(rule)),
+        Object::Attachment(attachment) => {
             let value = AttachmentValue::Limits(LocalLimits::new(limits.limits.iter().cloned()));
             Attachment { value, ..Attachment::clone(attachment) }.into()
         }
@@ -168,7 +167,7 @@ fn written_object(object: &Stored, limits: &LocalLimits) -> Stored {
     }
 }
 
-fn content(object: &Option<Stored>) -> Option<Stored> {
+fn content(object: &Option<Object>) -> Option<Object> {
     let mut object = object.clone()?;
     *object.meta_mut() = Meta::default();
     Some(object)

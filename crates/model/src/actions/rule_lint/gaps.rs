@@ -8,9 +8,9 @@ use std::sync::Arc;
 use crate::access_rule::{AccessRule, RuleTerms};
 use crate::ids::Tick;
 use crate::moment::moment;
+use crate::object::{Delta, Object};
 use crate::place::{Place, cover};
 use crate::state::OrgState;
-use crate::stored::{Delta, Stored};
 
 /// A place that a rule excepts, and at which no other rule applies from some time on.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -28,7 +28,7 @@ pub fn warn_of_gaps(old: &OrgState, new: &OrgState, changes: &[Delta], now: Tick
     let mut warnings = Vec::new();
     let mut actions = BTreeSet::new();
     for change in changes {
-        if let Some(Stored::Rule(replaced)) = &change.before
+        if let Some(Object::Rule(replaced)) = &change.before
             && replaced.terms.bounds.hold(now)
             && let Some(gap) = Gap::find(new, &replaced.terms, now)
             && gap.wider.id != replaced.id
@@ -37,7 +37,7 @@ pub fn warn_of_gaps(old: &OrgState, new: &OrgState, changes: &[Delta], now: Tick
         }
 
         for side in [&change.before, &change.after] {
-            if let Some(Stored::Rule(rule)) = side {
+            if let Some(Object::Rule(rule)) = side {
                 actions.insert(&rule.terms.allow);
             }
         }

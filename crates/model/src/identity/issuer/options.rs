@@ -13,8 +13,8 @@ use crate::codec::Compound;
 use crate::command::{Command, Field};
 use crate::ids::{IssuerId, ObjectId, OrgCode};
 use crate::name::abbreviate;
+use crate::object::AttachmentEdit;
 use crate::state::OrgState;
-use crate::stored::AttachmentEdit;
 
 /// The claim that holds a token's audience, unless the options name another.
 pub const DEFAULT_AUDIENCE_CLAIM: &str = "aud";

@@ -9,10 +9,10 @@ use bailiwick_model::condition::{Date, is_time_zone};
 use bailiwick_model::hours::Opening;
 use bailiwick_model::ids::{ObjectId, StoreCode, Tick};
 use bailiwick_model::limits::EXAMPLES_MAX;
+use bailiwick_model::object::{Delta, Object};
 use bailiwick_model::place::Place;
 use bailiwick_model::place_set::PlaceSet;
 use bailiwick_model::state::OrgState;
-use bailiwick_model::stored::{Delta, Stored};
 use bailiwick_model::temporary_places::has_time_left;
 use itertools::Itertools;
 
@@ -52,7 +52,7 @@ pub(crate) fn warnings(org: Transition<'_>, changes: &[Delta], actor: &Actor) ->
 
 fn warn_of_past_dates(changes: &[Delta], now: Tick) -> Vec<String> {
     let dates = changes.iter().filter_map(|change| match &change.after {
-        Some(Stored::Hours(hours)) => hours.opening.date(),
+        Some(Object::Hours(hours)) => hours.opening.date(),
         _other => None,
     });
     let past = BTreeSet::from_iter(dates.filter(|date| is_past(*date, now)));
@@ -64,7 +64,7 @@ fn warn_of_past_dates(changes: &[Delta], now: Tick) -> Vec<String> {
 fn warn_of_flaws(changes: &[Delta]) -> Vec<String> {
     let mut places: BTreeMap<String, BTreeSet<&Place>> = BTreeMap::new();
     for change in changes {
-        let Some(Stored::Hours(hours)) = &change.after else { continue };
+        let Some(Object::Hours(hours)) = &change.after else { continue };
         for flaw in hours.opening.flaws() {
             places.entry(flaw).or_default().insert(&hours.place);
         }
@@ -221,7 +221,7 @@ fn warn_of_changed_hours(org: Transition<'_>, changes: &[Delta], actor: &Actor) 
 fn replaceable_entries(org: Transition<'_>, changes: &[Delta]) -> BTreeSet<(Place, Option<Date>)> {
     let mut entries = BTreeSet::new();
     for object in changes.iter().filter_map(Delta::object) {
-        if let Stored::Hours(hours) = object
+        if let Object::Hours(hours) = object
             && hours.place.is_known(org.old)
             && hours.place.is_known(org.new)
         {
@@ -274,9 +274,9 @@ fn list_affected_rules(
 /// The places at whose stores a change can alter the hours, the time zone, or the need for them.
 fn concerned_places(change: &Delta) -> Vec<Place> {
     match change.object() {
-        Some(Stored::Rule(rule)) if rule.terms.reads_time() => places_of(rule),
-        Some(Stored::Hours(hours)) => vec![hours.place.clone()],
-        Some(Stored::Store(store)) => vec![Place::Store(store.code.clone())],
+        Some(Object::Rule(rule)) if rule.terms.reads_time() => places_of(rule),
+        Some(Object::Hours(hours)) => vec![hours.place.clone()],
+        Some(Object::Store(store)) => vec![Place::Store(store.code.clone())],
         _other => moved_places(std::slice::from_ref(change)),
     }
 }

@@ -6,9 +6,9 @@ use bailiwick_model::access_rule::AccessRule;
 use bailiwick_model::ids::RuleId;
 use bailiwick_model::local_limits::LocalLimits;
 use bailiwick_model::not_found;
+use bailiwick_model::object::{Delta, Object};
 use bailiwick_model::outcome::Rejection;
 use bailiwick_model::state::OrgState;
-use bailiwick_model::stored::{Delta, Stored};
 
 use super::check_not_derived;
 use crate::draft::Draft;
@@ -18,15 +18,15 @@ use crate::draft::Draft;
 pub(crate) fn as_written(org: &OrgState, changes: &[Delta]) -> Result<Vec<Delta>, Rejection> {
     let mut changes = changes.to_vec();
     for change in &mut changes {
-        let Some(Stored::Rule(rule)) = change.object().cloned() else { continue };
+        let Some(Object::Rule(rule)) = change.object().cloned() else { continue };
         check_not_derived(org, &rule.id)?;
 
-        if let (Some(limits), Some(Stored::Rule(before))) =
+        if let (Some(limits), Some(Object::Rule(before))) =
             (org.local_limits(&rule.id), &change.before)
             && before.terms.except.iter().any(|place| limits.exceptions.contains(place))
         {
             for side in [&mut change.before, &mut change.after] {
-                if let Some(Stored::Rule(rule)) = side {
+                if let Some(Object::Rule(rule)) = side {
                     *rule = limits.written_rule(rule);
                 }
             }
@@ -48,12 +48,12 @@ pub(crate) fn keep_derived(
         all.extend(org.local_limits(id).map(|limits| ((*id).clone(), limits.clone())));
     }
     for change in changes {
-        let Some((id, _)) = change.object().and_then(Stored::local_limits) else { continue };
+        let Some((id, _)) = change.object().and_then(Object::local_limits) else { continue };
         if !rules.contains(&id) && org.written_rule(&id).is_none() {
             return Err(not_found::rule(&id));
         }
 
-        let listed = change.after.as_ref().and_then(Stored::local_limits);
+        let listed = change.after.as_ref().and_then(Object::local_limits);
         let limits =
             listed.map(|(_, listed)| listed.as_of(draft.later(0)).limits).unwrap_or_default();
         let stored = org.local_limits(&id).cloned().unwrap_or_default();
@@ -85,7 +85,7 @@ pub(crate) fn check_undo(org: &OrgState, changes: &[Delta]) -> Result<(), Reject
 
 fn changed_rules(changes: &[Delta]) -> BTreeSet<&RuleId> {
     let rules = changes.iter().filter_map(|change| match change.object()? {
-        Stored::Rule(rule) => Some(&**rule),
+        Object::Rule(rule) => Some(&**rule),
         _other => None,
     });
     rules.map(|AccessRule { id, .. }| id).collect()

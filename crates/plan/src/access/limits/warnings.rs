@@ -8,11 +8,11 @@ use bailiwick_model::access_rule::{AccessRule, RuleTerms};
 use bailiwick_model::ceiling::Ceiling;
 use bailiwick_model::ids::{RuleId, Tick};
 use bailiwick_model::local_limits::{LocalLimit, LocalLimits, copies};
+use bailiwick_model::object::{Delta, Object};
 use bailiwick_model::place::Place;
 use bailiwick_model::reach::Reach;
 use bailiwick_model::rule_lint;
 use bailiwick_model::state::OrgState;
-use bailiwick_model::stored::{Delta, Stored};
 
 use super::conversion::Family;
 use crate::invariants::Transition;
@@ -23,10 +23,10 @@ pub(crate) fn warnings(org: Transition<'_>, changes: &[Delta]) -> Vec<Arc<str>> 
     let now = org.after.clock.max(org.after.tick);
     let mut warnings = Vec::new();
     for change in changes {
-        if let Some((id, _)) = change.object().and_then(Stored::local_limits) {
+        if let Some((id, _)) = change.object().and_then(Object::local_limits) {
             warnings.extend(warn_of_limits(org, &id, now));
         }
-        if let Some(Stored::Rule(old)) = &change.before {
+        if let Some(Object::Rule(old)) = &change.before {
             let new = org.new.written_rule(&old.id);
             warnings.extend(new.as_ref().and_then(|new| warn_of_amount(org.new, &old.terms, new)));
             warnings.extend(warn_of_copies(org, old, new.as_deref(), now));

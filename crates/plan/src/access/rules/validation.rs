@@ -11,10 +11,10 @@ use bailiwick_model::limits::{
 };
 use bailiwick_model::name::{abbreviate, is_bidirectional_control, is_visible};
 use bailiwick_model::not_found;
+use bailiwick_model::object::Delta;
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::Place;
 use bailiwick_model::state::OrgState;
-use bailiwick_model::stored::Delta;
 
 use super::written;
 use crate::access::action_tables;

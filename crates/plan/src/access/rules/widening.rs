@@ -11,10 +11,10 @@ use bailiwick_model::condition::{Clause, Comparison, Test};
 use bailiwick_model::ids::{RuleId, Tick};
 use bailiwick_model::limits::EXAMPLES_MAX;
 use bailiwick_model::local_limits::LocalLimits;
+use bailiwick_model::object::{Attachment, AttachmentValue, Delta, Object};
 use bailiwick_model::place::Place;
 use bailiwick_model::place_set::PlaceSet;
 use bailiwick_model::state::OrgState;
-use bailiwick_model::stored::{Attachment, AttachmentValue, Delta, Stored};
 use bailiwick_model::temporary_places::{has_time_left, lasts_for};
 
 use super::list_rules;
@@ -26,7 +26,7 @@ pub(crate) fn warnings(org: Transition<'_>, changes: &[Delta], actor: &Actor) ->
     let mut warnings = Vec::new();
     for change in changes {
         let (Some(before), Some(after)) = (&change.before, &change.after) else { continue };
-        if let (Stored::Rule(old), Stored::Rule(new)) = (before, after) {
+        if let (Object::Rule(old), Object::Rule(new)) = (before, after) {
             warnings.extend(warn_of_rule(org.new, &old.terms, new));
         }
         if let (Some(old), Some(new)) = (before.attachment(), after.attachment()) {

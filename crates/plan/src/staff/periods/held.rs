@@ -2,9 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use bailiwick_model::object::{RoleGrant, SetGrant};
+use bailiwick_model::object::{Grants, Object, RoleGrant, SetGrant};
 use bailiwick_model::place::{Bounds, Place};
-use bailiwick_model::stored::{Grants, Stored};
 
 /// Something that an object holds for a period.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -15,24 +14,24 @@ pub(super) struct Held<'a> {
     pub place: Option<&'a Place>,
 }
 
-pub(super) fn periods_of(object: &Stored) -> BTreeSet<(Held<'_>, Bounds)> {
+pub(super) fn periods_of(object: &Object) -> BTreeSet<(Held<'_>, Bounds)> {
     let mut all = BTreeSet::new();
     match (object, object.attached_grants()) {
-        (Stored::User(user), _) => {
+        (Object::User(user), _) => {
             let groups = user.more().groups.iter();
             all.extend(groups.map(|it| (placeless("user group", it.group.as_str()), it.bounds)));
             all.extend(user.more().sets.iter().flat_map(periods_of_set));
             all.extend(user.more().roles.iter().map(period_of_role));
         }
-        (Stored::Application(application), _) => {
+        (Object::Application(application), _) => {
             all.extend(application.roles.iter().map(period_of_role));
         }
-        (Stored::UserGroup(group), _) => {
+        (Object::UserGroup(group), _) => {
             for grant in group.controls.iter() {
                 all.insert((placeless("access control", grant.control.as_str()), grant.bounds));
             }
         }
-        (Stored::Rule(rule), _) => {
+        (Object::Rule(rule), _) => {
             all.insert((placeless("rule", rule.id.as_str()), rule.terms.bounds));
         }
         (_, Grants::GroupSets(_, sets)) => all.extend(sets.iter().flat_map(periods_of_set)),

@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use bailiwick_model::ids::Tick;
 use bailiwick_model::limits::EXAMPLES_MAX;
+use bailiwick_model::object::{Delta, Object};
 use bailiwick_model::place::{Bounds, Place};
-use bailiwick_model::stored::{Delta, Stored};
 use bailiwick_model::temporary_places::has_time_left;
 
 use super::describe;
@@ -41,8 +41,8 @@ pub(crate) fn warnings(changes: &[Delta], now: Tick) -> Vec<Arc<str>> {
 
 /// What loses an unexpired period and gains another, with both periods.
 fn replaced<'a>(
-    before: &'a Stored,
-    after: &'a Stored,
+    before: &'a Object,
+    after: &'a Object,
     now: Tick,
 ) -> Vec<(Held<'a>, Bounds, Bounds)> {
     let had = periods_of(before);
@@ -53,9 +53,9 @@ fn replaced<'a>(
     lost.filter_map(|&(held, old)| Some((held, old, *gained.get(&held)?))).collect()
 }
 
-fn describe_holder(object: &Stored, place: Option<&Place>) -> String {
+fn describe_holder(object: &Object, place: Option<&Place>) -> String {
     let holder = match (object, object.attachment()) {
-        (Stored::Rule(rule), _) => format!("user-group:{}", rule.terms.group),
+        (Object::Rule(rule), _) => format!("user-group:{}", rule.terms.group),
         (_, Some(attachment)) => attachment.target.to_string(),
         (_, None) => object.id().to_string(),
     };

@@ -8,9 +8,9 @@ use std::sync::Arc;
 use bailiwick_model::condition::Date;
 use bailiwick_model::ids::Tick;
 use bailiwick_model::moment::moment;
+use bailiwick_model::object::{Delta, Object};
 use bailiwick_model::place::{Bounds, Place};
 use bailiwick_model::state::OrgState;
-use bailiwick_model::stored::{Delta, Stored};
 
 use super::held::{Held, periods_of};
 use crate::invariants::Transition;
@@ -62,8 +62,8 @@ fn new_utc_dates(org: Transition<'_>, change: &Delta) -> Vec<(Edge, Tick, Place)
 
             let places = match (held.place, object) {
                 (Some(place), _) => vec![place.clone()],
-                (None, Stored::User(user)) => user.more().places.clone(),
-                (None, Stored::Rule(rule)) => rule.terms.reach().places(org.new),
+                (None, Object::User(user)) => user.more().places.clone(),
+                (None, Object::Rule(rule)) => rule.terms.reach().places(org.new),
                 (None, _) => Vec::new(),
             };
             dates.extend(places.into_iter().map(|place| (edge, at, place)));
@@ -73,7 +73,7 @@ fn new_utc_dates(org: Transition<'_>, change: &Delta) -> Vec<(Edge, Tick, Place)
 }
 
 /// The periods of what an object holds, or of its local limits.
-fn with_limits(object: &Stored) -> BTreeSet<(Held<'_>, Bounds)> {
+fn with_limits(object: &Object) -> BTreeSet<(Held<'_>, Bounds)> {
     let Some((_, all)) = object.local_limits() else { return periods_of(object) };
     let held = |place| Held { kind: "limit", id: "", place: Some(place) };
     all.limits.iter().map(|limit| (held(&limit.place), limit.bounds)).collect()

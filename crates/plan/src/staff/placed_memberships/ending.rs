@@ -8,12 +8,11 @@ use bailiwick_decide::authority::visibility::{Viewer, visible};
 use bailiwick_model::command::Actor;
 use bailiwick_model::ids::{ObjectId, Tick, UserGroupId, UserId};
 use bailiwick_model::memberships::{PlacedMembership, PlacedMemberships};
-use bailiwick_model::object::User;
+use bailiwick_model::object::{Delta, Grants, Object, User};
 use bailiwick_model::place::{Bounds, Place, cover};
 use bailiwick_model::place_set::PlaceSet;
 use bailiwick_model::report::wording::counted;
 use bailiwick_model::state::OrgState;
-use bailiwick_model::stored::{Delta, Grants, Stored};
 use bailiwick_model::temporary_places::has_time_left;
 
 use super::{describe, entry, is_linked, ordinary_period, unexpired};
@@ -110,7 +109,7 @@ pub(crate) fn warnings(org: Transition<'_>, changes: &[Delta], actor: &Actor) ->
 /// The remaining users whose records or placed memberships change.
 fn changed_users<'a>(org: Transition<'a>, changes: &[Delta]) -> Vec<&'a User> {
     let edited = changes.iter().filter_map(|change| match &change.after {
-        Some(Stored::User(user)) => Some(user.id.clone()),
+        Some(Object::User(user)) => Some(user.id.clone()),
         _other => None,
     });
     let ids = BTreeSet::from_iter(edited.chain(planned_memberships(changes).into_keys()));
@@ -220,7 +219,7 @@ pub(super) fn planned_memberships(changes: &[Delta]) -> BTreeMap<UserId, PlacedM
     let mut planned = BTreeMap::new();
     for change in changes {
         if let Some(Grants::PlacedMemberships(user, all)) =
-            change.object().map(Stored::attached_grants)
+            change.object().map(Object::attached_grants)
         {
             let kept = if change.after.is_some() { all.clone() } else { PlacedMemberships::new() };
             planned.insert(user.clone(), kept);
@@ -231,7 +230,7 @@ pub(super) fn planned_memberships(changes: &[Delta]) -> BTreeMap<UserId, PlacedM
 
 fn edited_user(change: &Delta) -> Option<(&User, &User)> {
     match (&change.before, &change.after) {
-        (Some(Stored::User(old)), Some(Stored::User(new))) => Some((old, new)),
+        (Some(Object::User(old)), Some(Object::User(new))) => Some((old, new)),
         _other => None,
     }
 }

@@ -6,8 +6,8 @@ use bailiwick_model::ids::{ObjectId, UserId};
 use bailiwick_model::limits::PLACED_MEMBERSHIPS_MAX;
 use bailiwick_model::memberships::{PlacedMembership, PlacedMemberships};
 use bailiwick_model::not_found;
+use bailiwick_model::object::{AttachmentKind, Delta, Object};
 use bailiwick_model::outcome::{Rejection, RejectionCode};
-use bailiwick_model::stored::{AttachmentKind, Delta, Stored};
 use bailiwick_model::temporary_places::{has_time_left, lasts_for};
 
 use super::{is_linked, ordinary_period, unexpired};
@@ -42,7 +42,7 @@ pub(crate) fn validate(
 /// Checks the placed memberships of changed users and of newly linked groups.
 pub(crate) fn check(org: Transition<'_>, changes: &[Delta]) -> Result<(), Rejection> {
     for change in changes {
-        if let Some(Stored::User(user)) = &change.after {
+        if let Some(Object::User(user)) = &change.after {
             check_linked_groups(org, &user.id)?;
         }
 

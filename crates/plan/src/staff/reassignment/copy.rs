@@ -6,11 +6,10 @@ use std::sync::Arc;
 use bailiwick_model::command::{Field, PutMode, UserRow};
 use bailiwick_model::ids::{ObjectId, UserId};
 use bailiwick_model::not_found;
-use bailiwick_model::object::{Membership, SetGrant, User, UserMore, UserType};
+use bailiwick_model::object::{Membership, Object, SetGrant, User, UserMore, UserType};
 use bailiwick_model::outcome::Rejection;
 use bailiwick_model::place::Place;
 use bailiwick_model::state::OrgState;
-use bailiwick_model::stored::Stored;
 use bailiwick_model::temporary_places::has_time_left;
 
 use super::PlacedSets;
@@ -35,7 +34,7 @@ pub(super) fn plan(
     draft.read(ObjectId::User(code.clone(), like.clone()));
 
     let created = draft.changes().iter().find_map(|change| match &change.after {
-        Some(Stored::User(user)) => Some(user.clone()),
+        Some(Object::User(user)) => Some(user.clone()),
         _other => None,
     });
     let Some(user) = created else { return Ok(()) };
@@ -48,7 +47,7 @@ pub(super) fn plan(
     }
 
     let more = assignments(draft, org, original, &user)?;
-    let copy = Stored::User(Arc::new(user.with_more(more)));
+    let copy = Object::User(Arc::new(user.with_more(more)));
     draft.rewrite([(copy.id(), Some(copy))].into());
     Ok(())
 }

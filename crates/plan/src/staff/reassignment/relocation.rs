@@ -4,11 +4,10 @@
 use std::sync::Arc;
 
 use bailiwick_model::memberships::PlacedMembership;
-use bailiwick_model::object::{User, UserMore, UserType};
+use bailiwick_model::object::{Object, User, UserMore, UserType};
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::{Place, cover};
 use bailiwick_model::state::OrgState;
-use bailiwick_model::stored::Stored;
 
 use super::PlacedSets;
 use crate::draft::Draft;
@@ -93,7 +92,7 @@ fn move_user(
     places.dedup();
 
     let more = UserMore { places, sets: sets.into_grants(), ..user.more().clone() };
-    draft.put(Stored::User(Arc::new(user.with_more(more))));
+    draft.put(Object::User(Arc::new(user.with_more(more))));
     temporary_places::put(draft, user, temporary);
     Ok(())
 }

@@ -7,12 +7,13 @@ use std::sync::Arc;
 use bailiwick_model::command::Reference;
 use bailiwick_model::ids::{ObjectId, OrgCode, RoleId, SetId, Tick, UserGroupId, UserId};
 use bailiwick_model::memberships::PlacedMembership;
-use bailiwick_model::object::{Application, Membership, RoleGrant, SetGrant, User, UserMore};
+use bailiwick_model::object::{
+    Application, Membership, Object, RoleGrant, SetGrant, User, UserMore,
+};
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::Bounds;
 use bailiwick_model::reassignment::Transferable;
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::stored::Stored;
 use bailiwick_model::temporary_places::{PlaceSource, has_time_left};
 use imbl::OrdSet;
 
@@ -167,7 +168,7 @@ impl Exchange {
         let more = self.applied_to(user, draft.later(0))?;
         let has_placed = self.transfer_placed(draft, org, &user.id);
         let was_holder = has_placed || more != *user.more();
-        draft.put(Stored::User(Arc::new(user.with_more(more))));
+        draft.put(Object::User(Arc::new(user.with_more(more))));
 
         let [old, new] = self.sources();
         let mut temporary = org.temporary_places(&user.id).to_vec();
@@ -228,7 +229,7 @@ impl Exchange {
                 for old in ids.filter_map(|id| org.applications.get(id)) {
                     let holder = format!("application:{}", old.id);
                     let roles = Arc::new(exchange_roles(&old.roles, (from, to), &holder, now)?);
-                    draft.put(Stored::Application(Arc::new(Application {
+                    draft.put(Object::Application(Arc::new(Application {
                         roles,
                         ..(**old).clone()
                     })));

@@ -4,11 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bailiwick_model::ids::{SetId, Tick};
-use bailiwick_model::object::{User, UserType};
+use bailiwick_model::object::{Delta, Object, User, UserType};
 use bailiwick_model::place::{Bounds, Place};
 use bailiwick_model::place_set::PlaceSet;
 use bailiwick_model::state::OrgState;
-use bailiwick_model::stored::{Delta, Stored};
 use bailiwick_model::temporary_places::{OutsideOwnPlaces, has_time_left, lasts_for};
 
 use crate::objects::list_items;
@@ -17,10 +16,10 @@ use crate::objects::list_items;
 pub(crate) fn warnings(org: &OrgState, changes: &[Delta], now: Tick) -> Vec<Arc<str>> {
     let mut warnings = Vec::new();
     for change in changes {
-        let Some(Stored::User(user)) = &change.after else { continue };
+        let Some(Object::User(user)) = &change.after else { continue };
         let has = assigned(user, now);
         let had = match &change.before {
-            Some(Stored::User(old)) => assigned(old, now),
+            Some(Object::User(old)) => assigned(old, now),
             _new => BTreeMap::new(),
         };
 

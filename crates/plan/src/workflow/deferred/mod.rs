@@ -20,12 +20,13 @@ use bailiwick_model::ids::{CredentialId, ObjectId, OrgCode, RequestId, Tick};
 use bailiwick_model::intent::Intent;
 use bailiwick_model::limits::REPLANNED_OBJECTS_MAX;
 use bailiwick_model::mutation::{Mutation, Submission};
-use bailiwick_model::object::{Credential, Proposal};
+use bailiwick_model::object::{
+    Attachment, AttachmentValue, Credential, Delta, Object, Proposal, RecordId,
+};
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::Bounds;
 use bailiwick_model::schedule::{Schedule, ScheduleStatus};
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::stored::{Attachment, AttachmentValue, Delta, RecordId, Stored};
 
 use super::{proposals, requests, schedules};
 use crate::{Origin, Plan, plan_with_origin};
@@ -201,7 +202,7 @@ impl<'a> Pending<'a> {
         let trusted = Credential { revoked, bounds, ..Credential::clone(credential) };
 
         let mut state = state.clone();
-        state.put(&Stored::Credential(Arc::new(trusted)));
+        state.put(&Object::Credential(Arc::new(trusted)));
         Cow::Owned(state)
     }
 }

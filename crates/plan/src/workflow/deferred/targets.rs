@@ -11,9 +11,9 @@ use bailiwick_model::ids::{ObjectId, StoreCode, UserId};
 use bailiwick_model::intent::BundleKind;
 use bailiwick_model::local_limits::copies;
 use bailiwick_model::mutation::Mutation;
+use bailiwick_model::object::Delta;
 use bailiwick_model::reassignment::Reassignment;
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::stored::Delta;
 
 use super::references;
 use crate::endpoint_id;

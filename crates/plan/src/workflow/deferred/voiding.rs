@@ -7,10 +7,10 @@ use bailiwick_decide::authority::visibility::{Viewer, visible};
 use bailiwick_model::command::{Actor, Command};
 use bailiwick_model::ids::{CredentialId, ObjectId, OrgCode, Tick};
 use bailiwick_model::mutation::{Mutation, Submission};
+use bailiwick_model::object::{Delta, Object};
 use bailiwick_model::outcome::RejectionCode;
 use bailiwick_model::schedule::Failure;
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::stored::{Delta, Stored};
 
 use super::{Pending, limit_replanning, references};
 use crate::Plan;
@@ -216,15 +216,15 @@ fn warnings_if_run(
 /// The user whom a change invites. That can void work, because whoever invites a user can no longer
 /// assign them a group through `may-assign`.
 fn invited_user(change: &Delta) -> Option<ObjectId> {
-    let Some(Stored::Credential(credential)) = &change.after else { return None };
+    let Some(Object::Credential(credential)) = &change.after else { return None };
     is_open_invitation(credential).then(|| credential.kind.holder())
 }
 
 /// Whether a change suspends or removes a user.
 fn stops_user(change: &Delta) -> bool {
     match (&change.before, &change.after) {
-        (Some(Stored::User(old)), Some(Stored::User(new))) => old.active && !new.active,
-        (Some(Stored::User(_)), None) => true,
+        (Some(Object::User(old)), Some(Object::User(new))) => old.active && !new.active,
+        (Some(Object::User(_)), None) => true,
         _other => false,
     }
 }
@@ -245,13 +245,13 @@ fn affected_orgs<'a>(state: &'a State, changes: &[Delta]) -> impl Iterator<Item 
 /// changes, so most plans have no work to plan again.
 fn affects_only_itself(change: &Delta) -> bool {
     match (&change.before, &change.after) {
-        (Some(Stored::Store(old)), Some(Stored::Store(new))) => {
+        (Some(Object::Store(old)), Some(Object::Store(new))) => {
             (&old.zone, &old.concept) == (&new.zone, &new.concept)
         }
-        (None, Some(Stored::Store(_))) | (_, Some(Stored::Till(_) | Stored::Credential(_))) => true,
+        (None, Some(Object::Store(_))) | (_, Some(Object::Till(_) | Object::Credential(_))) => true,
         _other => match change.object() {
-            Some(Stored::Attachment(it)) => change.is_internal() || it.labels().is_some(),
-            other => matches!(other, Some(Stored::Proposal(_) | Stored::Record(_))),
+            Some(Object::Attachment(it)) => change.is_internal() || it.labels().is_some(),
+            other => matches!(other, Some(Object::Proposal(_) | Object::Record(_))),
         },
     }
 }

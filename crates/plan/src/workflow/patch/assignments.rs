@@ -8,11 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bailiwick_model::group_sets::stored_sets;
 use bailiwick_model::ids::{ControlId, ObjectId, RoleId, SetId, Tick, UserGroupId};
-use bailiwick_model::object::{RoleGrant, SetGrant};
+use bailiwick_model::object::{AttachmentKind, Object, RoleGrant, SetGrant};
 use bailiwick_model::place::{Bounds, Place};
 use bailiwick_model::place_set::PlaceSet;
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::stored::{AttachmentKind, Stored};
 use bailiwick_model::temporary_places::{has_time_left, lasts_for, permanent, stored_places};
 
 use super::Patch;
@@ -94,7 +93,7 @@ impl Run<'_> {
         all
     }
 
-    fn object_after(&self, changes: &Patch<'_>, id: &ObjectId) -> Option<Stored> {
+    fn object_after(&self, changes: &Patch<'_>, id: &ObjectId) -> Option<Object> {
         changes.get(id).map_or_else(|| self.state.get(id), |change| change.after.clone())
     }
 }
@@ -169,10 +168,10 @@ fn placed_id(holder: &ObjectId) -> Option<ObjectId> {
 }
 
 /// The assignments of one version of a holder and of its attachment.
-fn assignments(holder: Option<&Stored>, attachment: Option<&Stored>) -> Vec<Assignment> {
+fn assignments(holder: Option<&Object>, attachment: Option<&Object>) -> Vec<Assignment> {
     let mut all = Vec::new();
     match holder {
-        Some(Stored::User(user)) => {
+        Some(Object::User(user)) => {
             let more = user.more();
             let temporary = stored_places(attachment);
             for place in permanent(&more.places, temporary) {
@@ -187,19 +186,19 @@ fn assignments(holder: Option<&Stored>, attachment: Option<&Stored>) -> Vec<Assi
             add_sets(&mut all, &more.sets);
             add_roles(&mut all, &more.roles);
         }
-        Some(Stored::UserGroup(group)) => {
+        Some(Object::UserGroup(group)) => {
             for grant in group.controls.iter() {
                 add(&mut all, &Bundle::Control(grant.control.clone()), &grant.places, grant.bounds);
             }
             add_sets(&mut all, stored_sets(attachment));
         }
-        Some(Stored::Application(application)) => add_roles(&mut all, &application.roles),
+        Some(Object::Application(application)) => add_roles(&mut all, &application.roles),
         _other => {}
     }
     all
 }
 
-fn add_placed(all: &mut Vec<Assignment>, attachment: Option<&Stored>) {
+fn add_placed(all: &mut Vec<Assignment>, attachment: Option<&Object>) {
     for ((group, place), periods) in periods_by_key(attachment) {
         for period in periods {
             add(all, &Bundle::PlacedGroup(group.clone()), std::slice::from_ref(place), period);

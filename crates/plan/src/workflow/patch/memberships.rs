@@ -4,14 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bailiwick_model::ids::UserGroupId;
 use bailiwick_model::memberships::{PlacedMembership, PlacedMemberships};
+use bailiwick_model::object::{AttachmentValue, Object};
 use bailiwick_model::place::{Bounds, Place};
-use bailiwick_model::stored::{AttachmentValue, Stored};
 
 use super::merge::{self, Conflict, Versions};
 
 /// Merges the periods of each group at each place as a whole. `None` if no membership remains.
 pub(super) fn placed(
-    versions: Versions<Option<&Stored>>,
+    versions: Versions<Option<&Object>>,
 ) -> Result<Option<AttachmentValue>, Conflict> {
     let mut all = PlacedMemberships::new();
     for ((group, place), periods) in merge::by_id(&versions.map(periods_by_key))? {
@@ -23,7 +23,7 @@ pub(super) fn placed(
 }
 
 /// Merges the targets one by one. `None` if none remains.
-pub(super) fn may_assign(versions: Versions<Option<&Stored>>) -> Option<AttachmentValue> {
+pub(super) fn may_assign(versions: Versions<Option<&Object>>) -> Option<AttachmentValue> {
     let targets = versions.map(|object| match value(object) {
         Some(AttachmentValue::MayAssign(all)) => Vec::from_iter(all.iter().cloned()),
         _other => Vec::new(),
@@ -34,7 +34,7 @@ pub(super) fn may_assign(versions: Versions<Option<&Stored>>) -> Option<Attachme
 
 /// The placed memberships in a stored object. Empty unless it is an attachment of them.
 pub(super) fn periods_by_key(
-    object: Option<&Stored>,
+    object: Option<&Object>,
 ) -> BTreeMap<(&UserGroupId, &Place), Vec<Bounds>> {
     let mut periods: BTreeMap<_, Vec<Bounds>> = BTreeMap::new();
     if let Some(AttachmentValue::PlacedMemberships(all)) = value(object) {
@@ -45,6 +45,6 @@ pub(super) fn periods_by_key(
     periods
 }
 
-fn value(object: Option<&Stored>) -> Option<&AttachmentValue> {
+fn value(object: Option<&Object>) -> Option<&AttachmentValue> {
     Some(&object?.attachment()?.value)
 }

@@ -8,7 +8,6 @@ use bailiwick_model::ids::{GroupId, SetId};
 use bailiwick_model::object::*;
 use bailiwick_model::permission::{Actions, ModuleGrant};
 use bailiwick_model::place::{Bounds, Place};
-use bailiwick_model::stored::Stored;
 use bitflags::Flags;
 
 use crate::access::routes::is_instance;
@@ -29,13 +28,13 @@ pub(super) struct Versions<T> {
 
 /// Merges an object that a command can edit. Rules and opening hours are indivisible, so they
 /// conflict.
-pub(super) fn object(versions: Versions<&Stored>) -> Result<Stored, Conflict> {
+pub(super) fn object(versions: Versions<&Object>) -> Result<Object, Conflict> {
     macro_rules! by_kind {
         ($($kind:ident => $merge:expr,)*) => {
             match (versions.base, versions.wanted, versions.current) {
-                $((Stored::$kind(base), Stored::$kind(wanted), Stored::$kind(current)) => {
+                $((Object::$kind(base), Object::$kind(wanted), Object::$kind(current)) => {
                     let versions = Versions { base, wanted, current }.map(|object| &**object);
-                    Ok(Stored::$kind(Arc::new($merge(versions)?)))
+                    Ok(Object::$kind(Arc::new($merge(versions)?)))
                 })*
                 _ => Err(Conflict),
             }

@@ -10,9 +10,9 @@ use bailiwick_fixtures::schedules::HOUR;
 use bailiwick_fixtures::world::*;
 use bailiwick_model::command::{Command, Verb};
 use bailiwick_model::memberships::PlacedMembership;
+use bailiwick_model::object::{AttachmentKind, AttachmentValue};
 use bailiwick_model::outcome::RejectionCode::*;
 use bailiwick_model::place::Bounds;
-use bailiwick_model::stored::{AttachmentKind, AttachmentValue};
 
 use super::{DEAL, NICE, YORK, accept, as_undo, attach, refunds, refusal, world};
 

@@ -11,9 +11,8 @@ use bailiwick_fixtures::world::{World, by, credential, id};
 use bailiwick_model::command::{Command, PutMode, Verb};
 use bailiwick_model::ids::{ObjectId, Revision};
 use bailiwick_model::mutation::Mutation;
-use bailiwick_model::object::CredentialKind;
+use bailiwick_model::object::{AttachmentEdit, AttachmentValue, CredentialKind, Delta};
 use bailiwick_model::outcome::Code;
-use bailiwick_model::stored::{AttachmentEdit, AttachmentValue, Delta};
 
 const DEAL: &str = "store:deal";
 const NICE: &str = "store:nice";

@@ -11,9 +11,9 @@ use bailiwick_model::access_rule::AccessRule;
 use bailiwick_model::command::{PutMode, Verb};
 use bailiwick_model::hours::Hours;
 use bailiwick_model::mutation::Mutation;
+use bailiwick_model::object::{AttachmentValue, Delta};
 use bailiwick_model::outcome::Outcome;
 use bailiwick_model::outcome::RejectionCode::{DelegationExceedsOwn, Forbidden, OwnerOnly};
-use bailiwick_model::stored::{AttachmentValue, Delta};
 
 use super::{
     DEAL, NICE, YORK, accept, as_undo, attach, credential_for, refunds, refusal, till_rule,

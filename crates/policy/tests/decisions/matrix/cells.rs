@@ -13,7 +13,6 @@ use bailiwick_policy::path::example;
 use bailiwick_policy::permission::{ADMINISTRATION, Action, Actions, ModuleGrant};
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::platform::{Module, PlatformEndpoint, Privilege, PrivilegeKind};
-use bailiwick_policy::stored::Stored;
 use bailiwick_policy::{decide::evaluate, scopes};
 use proptest::sample::Index;
 
@@ -52,7 +51,7 @@ fn for_probes(mut state: State) -> State {
     state
 }
 
-fn with(state: &State, objects: impl IntoIterator<Item = Stored>) -> State {
+fn with(state: &State, objects: impl IntoIterator<Item = Object>) -> State {
     let mut state = state.clone();
     for object in objects {
         state.put(&object);
@@ -60,8 +59,8 @@ fn with(state: &State, objects: impl IntoIterator<Item = Stored>) -> State {
     state
 }
 
-fn probe_user(more: UserMore) -> Stored {
-    Stored::User(Arc::new(User {
+fn probe_user(more: UserMore) -> Object {
+    Object::User(Arc::new(User {
         org: id(ORG),
         id: id(PROBE),
         name: id(PROBE),
@@ -72,13 +71,13 @@ fn probe_user(more: UserMore) -> Stored {
     }))
 }
 
-fn probe_member(group: &str) -> Stored {
+fn probe_member(group: &str) -> Object {
     let groups = vec![Membership { group: id(group), bounds: Bounds::ALWAYS }];
     probe_user(UserMore { groups, ..UserMore::default() })
 }
 
-fn probe_application(role: &str) -> Stored {
-    Stored::Application(Arc::new(Application {
+fn probe_application(role: &str) -> Object {
+    Object::Application(Arc::new(Application {
         org: id(ORG),
         id: id(PROBE),
         name: id(PROBE),
@@ -248,7 +247,7 @@ proptest! {
             let (window, places) = read_within(&state, MatrixKind::UsersSets, &limit);
             // An owner is permitted everything without an assignment.
             for (user, set, cell) in cells(&window).filter(|(user, ..)| user.user_type != Some(UserType::Owner)) {
-                let mut state = with(&state, [Stored::Set(Arc::new(PermissionSet {
+                let mut state = with(&state, [Object::Set(Arc::new(PermissionSet {
                     org: id(ORG),
                     id: id(&set.id),
                     name: id(&set.id),
@@ -282,7 +281,7 @@ proptest! {
         prop_assert_eq!(cells(&window).count(), window.columns.len() * scope_count);
         for (control, scope, cell) in cells(&window) {
             let grant = ControlGrant { control: id(&control.id), places: Vec::new(), bounds: Bounds::ALWAYS };
-            let group = Stored::UserGroup(Arc::new(UserGroup {
+            let group = Object::UserGroup(Arc::new(UserGroup {
                 org: id(ORG),
                 id: id(PROBE),
                 name: id(PROBE),
@@ -314,7 +313,7 @@ proptest! {
                     scopes: Arc::new(vec![id(PROBE)]),
                     meta: meta(),
                 };
-                let state = with(&state, [Stored::Scope(scope.into()), Stored::Control(control.into()), probe_member(&group.id)]);
+                let state = with(&state, [Object::Scope(scope.into()), Object::Control(control.into()), probe_member(&group.id)]);
                 for place in places.iter().filter(|place| state.orgs[ORG].is_place_open(place)) {
                     let permitted = permits(&state, Subject::User(PROBE), Ask::Scope { scope: PROBE }, place);
                     prop_assert_eq!(applies(&state, &cell.value, None, place), permitted);
@@ -351,7 +350,7 @@ proptest! {
     #[test]
     fn applications_agree_with_checks(state in populated_state()) {
         for (application, role, cell) in cells(&read(&state, &whole(MatrixKind::ApplicationsRoles))) {
-            let mut state = with(&state, [Stored::Role(Arc::new(Role {
+            let mut state = with(&state, [Object::Role(Arc::new(Role {
                 org: id(ORG),
                 id: id(&role.id),
                 name: id(&role.id),

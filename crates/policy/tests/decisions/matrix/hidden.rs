@@ -10,7 +10,6 @@ use bailiwick_policy::permission::{Actions, ModuleGrant};
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::platform::Module;
 use bailiwick_policy::report::built_ins::UnusedBuiltIns;
-use bailiwick_policy::stored::Stored;
 use proptest::sample::{Index, subsequence};
 
 use super::*;
@@ -24,7 +23,7 @@ fn add_viewer(state: &mut State, is_admin: bool, place: Place, views: &[AdminMod
         }
     }
     let grant = |view: &AdminModule| ModuleGrant { module: id(view.module()), actions: Actions::V };
-    state.put(&Stored::Set(Arc::new(PermissionSet {
+    state.put(&Object::Set(Arc::new(PermissionSet {
         org: id(ORG),
         id: id("views"),
         name: id("Views"),
@@ -34,7 +33,7 @@ fn add_viewer(state: &mut State, is_admin: bool, place: Place, views: &[AdminMod
     })));
     let places = vec![place];
     let sets = vec![SetGrant { set: id("views"), places: places.clone(), bounds: Bounds::ALWAYS }];
-    state.put(&Stored::User(Arc::new(User {
+    state.put(&Object::User(Arc::new(User {
         org: id(ORG),
         id: id("viewer"),
         name: id("Viewer"),
@@ -47,13 +46,13 @@ fn add_viewer(state: &mut State, is_admin: bool, place: Place, views: &[AdminMod
 }
 
 /// Whether an object is, or belongs to, a user group that gives permission sets to a visible user.
-fn gives_visible_sets(state: &State, viewer: &Viewer, object: &Stored) -> bool {
+fn gives_visible_sets(state: &State, viewer: &Viewer, object: &Object) -> bool {
     let ObjectId::UserGroup(_, group) = object.id().subject() else { return false };
     let org = &state.orgs[ORG];
 
     let holds_sets = |user: &&Arc<User>| org.sets_of(user).any(|held| held.group == Some(&group));
     let mut holders = org.users.values().filter(holds_sets);
-    holders.any(|user| visible(viewer, state, &Stored::User(user.clone()).id()))
+    holders.any(|user| visible(viewer, state, &Object::User(user.clone()).id()))
 }
 
 /// Removes what the viewer cannot see. Places, permission sets and the groups that give them decide
@@ -61,18 +60,18 @@ fn gives_visible_sets(state: &State, viewer: &Viewer, object: &Stored) -> bool {
 fn alter_hidden(state: &State, viewer: &Viewer) -> State {
     let mut altered = state.clone();
     for mut object in state.orgs[ORG].objects() {
-        if matches!(object, Stored::Org(_)) || visible(viewer, state, &object.id()) {
+        if matches!(object, Object::Org(_)) || visible(viewer, state, &object.id()) {
             continue;
         }
 
         let gives_sets = gives_visible_sets(state, viewer, &object);
         match &mut object {
-            Stored::UserGroup(group) if gives_sets => Arc::make_mut(group).name = id("Secret"),
+            Object::UserGroup(group) if gives_sets => Arc::make_mut(group).name = id("Secret"),
             _attachment if gives_sets => continue,
-            Stored::Zone(zone) => Arc::make_mut(zone).name = id("Secret"),
-            Stored::Concept(concept) => Arc::make_mut(concept).name = id("Secret"),
-            Stored::Set(set) => Arc::make_mut(set).name = id("Secret"),
-            Stored::Store(store) => {
+            Object::Zone(zone) => Arc::make_mut(zone).name = id("Secret"),
+            Object::Concept(concept) => Arc::make_mut(concept).name = id("Secret"),
+            Object::Set(set) => Arc::make_mut(set).name = id("Secret"),
+            Object::Store(store) => {
                 let store = Arc::make_mut(store);
                 (store.name, store.group) = (id("Secret"), Some(id("custom")));
             }
@@ -120,7 +119,7 @@ proptest! {
             }
         }
         let users = matrix(&id(ORG), &whole(MatrixKind::UsersSets), original, None).unwrap();
-        let is_visible = |user: &&Arc<User>| visible(viewer, state, &Stored::User((*user).clone()).id());
+        let is_visible = |user: &&Arc<User>| visible(viewer, state, &Object::User((*user).clone()).id());
         prop_assert_eq!(users.column_total, state.orgs[ORG].users.values().filter(is_visible).count());
     }
 

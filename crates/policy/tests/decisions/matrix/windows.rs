@@ -13,7 +13,6 @@ use bailiwick_policy::place::Bounds;
 use bailiwick_policy::platform::Module;
 use bailiwick_policy::reach::Reach;
 use bailiwick_policy::report::built_ins::UnusedBuiltIns;
-use bailiwick_policy::stored::Stored;
 use proptest::sample::select;
 
 use super::*;
@@ -241,7 +240,7 @@ fn example(assignments: &[(&[&str], Option<u64>)]) -> State {
         group(ORG, "POS", true, true, &[]),
         group(ORG, "POS-lite", true, false, &[("Points", Class::Data, Levels::R)]),
         group(ORG, "Kiosk", true, false, &[("Points", Class::Data, Levels::all())]),
-        Stored::Set(Arc::new(PermissionSet {
+        Object::Set(Arc::new(PermissionSet {
             org: id(ORG),
             id: id("desk"),
             name: id("Desk"),
@@ -249,7 +248,7 @@ fn example(assignments: &[(&[&str], Option<u64>)]) -> State {
             grants: Arc::new(vec![ModuleGrant { module: id("Care/Cards"), actions: Actions::V }]),
             meta: Meta::default(),
         })),
-        Stored::User(Arc::new(User {
+        Object::User(Arc::new(User {
             org: id(ORG),
             id: id("kit"),
             name: id("Kit"),

@@ -10,7 +10,7 @@ use bailiwick_policy::follower::Follower;
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::mutation::Urgency::{Growth, Ordinary, Urgent};
 use bailiwick_policy::mutation::{Mutation, Urgency};
-use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, AttachmentValue};
+use bailiwick_policy::object::{AttachmentEdit, AttachmentKind, AttachmentValue};
 use serde_json::{Value as Json, json};
 
 use crate::conditions::apply;

@@ -8,12 +8,11 @@ use bailiwick_fixtures::sequences;
 use bailiwick_policy::authority::rights::AdminModule;
 use bailiwick_policy::authority::visibility::visible;
 use bailiwick_policy::decide::request::Verdict;
-use bailiwick_policy::object::{CredentialKind, UserType};
+use bailiwick_policy::object::{CredentialKind, Delta, Object, UserType};
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::permission::Action;
 use bailiwick_policy::schedule::ScheduleId;
 use bailiwick_policy::state::State;
-use bailiwick_policy::stored::{Delta, Stored};
 use bailiwick_policy::version::ClusterVersion;
 use itertools::iproduct;
 use proptest::collection::vec;
@@ -143,7 +142,7 @@ fn add_dormant_grants(world: &mut World) {
     let mut platform = (*world.state.platform).clone();
     let set = platform.sets.iter_mut().find(|it| it.id.as_str() == "membercare-explore");
     set.expect("a standard set").grants = world.acme_state().sets["reading"].grants.to_vec();
-    world.state.put(&Stored::Platform(platform.into()));
+    world.state.put(&Object::Platform(platform.into()));
 }
 
 /// Every administrative right of the users who can sign in.

@@ -3,8 +3,7 @@
 use bailiwick_fixtures::group_sets::{at, group_sets};
 use bailiwick_fixtures::people::{CARE, DESK, create_set, edit_set, grants};
 use bailiwick_policy::model::memberships::PlacedMembership;
-use bailiwick_policy::object::Platform;
-use bailiwick_policy::stored::{AttachmentEdit, AttachmentValue};
+use bailiwick_policy::object::{AttachmentEdit, AttachmentValue, Platform};
 use itertools::Itertools;
 
 use super::*;

@@ -4,9 +4,8 @@ use bailiwick_fixtures::people::{forced, give};
 use bailiwick_fixtures::proposals::approve;
 use bailiwick_policy::limits::{ACTION_RULES_MAX, RULE_PLACES_MAX, RULE_TESTS_MAX, RULES_MAX};
 use bailiwick_policy::model::access_rule::{AccessRule, TimeLimit};
-use bailiwick_policy::object::Meta;
+use bailiwick_policy::object::{Delta, Meta, Object};
 use bailiwick_policy::place::Place;
-use bailiwick_policy::stored::{Delta, Stored};
 use serde_json::json;
 
 use super::*;
@@ -21,7 +20,7 @@ fn with_rule() -> World {
     world
 }
 
-fn stored(name: &str, terms: RuleTerms<Reference>) -> Stored {
+fn stored(name: &str, terms: RuleTerms<Reference>) -> Object {
     let RuleTerms { group, allow, tests, at, except, bounds } = terms;
     let terms = RuleTerms { group: id(&group.0), allow, tests, at, except, bounds };
     AccessRule { org: id("acme"), id: id(name), terms, meta: Meta::default() }.into()

@@ -3,9 +3,9 @@
 use bailiwick_fixtures::world::{World, operator};
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::impact::{Impact, impact};
+use bailiwick_policy::object::{Delta, Object};
 use bailiwick_policy::preview::preview;
 use bailiwick_policy::state::State;
-use bailiwick_policy::stored::{Delta, Stored};
 use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;
@@ -91,7 +91,7 @@ proptest! {
 
         // A user who is among the changes is compared in full.
         for user in world.acme_state().users.values() {
-            let object = Some(Stored::User(user.clone()));
+            let object = Some(Object::User(user.clone()));
             changes.push(Delta { before: object.clone(), after: object });
         }
         prop_assert_eq!(narrowed, impact(&world.state, &after, &changes));

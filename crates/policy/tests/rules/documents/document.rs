@@ -13,7 +13,6 @@ use bailiwick_policy::document::Document;
 use bailiwick_policy::object::*;
 use bailiwick_policy::outcome::{Outcome, RejectionCode};
 use bailiwick_policy::state::{OrgState, State};
-use bailiwick_policy::stored::Stored;
 use proptest::prelude::*;
 
 pub fn acme(state: &State) -> &OrgState {
@@ -21,11 +20,11 @@ pub fn acme(state: &State) -> &OrgState {
 }
 
 /// An org's objects without times and authors, as the content hash has them.
-pub fn content(state: &State) -> Vec<Stored> {
+pub fn content(state: &State) -> Vec<Object> {
     let of_acme = state
         .objects()
         .filter(|object| object.id().org().is_some_and(|org| org.as_str() == "acme"));
-    let kept = of_acme.filter(|object| !matches!(object, Stored::Tombstone(_)));
+    let kept = of_acme.filter(|object| !matches!(object, Object::Tombstone(_)));
     kept.map(|mut object| {
         *object.meta_mut() = Meta::default();
         object
@@ -45,7 +44,7 @@ pub fn bare(of: &State) -> World {
     let mut world = World::new();
     world.ok(create_org("acme"));
     // The platform's catalogue may not be the one that a cluster begins with.
-    world.state.put(&Stored::Platform(of.platform.clone()));
+    world.state.put(&Object::Platform(of.platform.clone()));
     world
 }
 
@@ -229,9 +228,9 @@ fn switches_that_are_all_as_they_come_are_no_record_however_they_got_there() {
     assert!(!world.ok(edit(Field::Clear, Some(false))).changed);
     // By changes that were made up, and are no difference between documents.
     let blank = Settings::blank(id("acme"), Meta::default());
-    let put = bailiwick_policy::stored::Delta {
+    let put = bailiwick_policy::object::Delta {
         before: None,
-        after: Some(Stored::Settings(blank.into())),
+        after: Some(Object::Settings(blank.into())),
     };
     assert!(!world.ok(Command::Apply { org: id("acme"), changes: vec![put] }).changed);
     assert_eq!(content(&world.state), before);

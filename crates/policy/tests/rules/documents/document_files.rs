@@ -9,7 +9,6 @@ use bailiwick_policy::document::{BadDocument, Document, PolicyFile};
 use bailiwick_policy::ids::{ObjectId, Tick};
 use bailiwick_policy::object::*;
 use bailiwick_policy::place::Place;
-use bailiwick_policy::stored::Delta;
 use serde_json::{Value, json};
 
 use crate::documents::document::{acme, content};

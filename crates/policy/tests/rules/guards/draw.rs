@@ -20,7 +20,9 @@ use bailiwick_policy::condition::parse_all;
 use bailiwick_policy::document::Document;
 use bailiwick_policy::ids::{ObjectId, Tick, UserId};
 use bailiwick_policy::mutation::Mutation;
-use bailiwick_policy::object::{CredentialKind, UserType};
+use bailiwick_policy::object::{
+    AttachmentEdit, AttachmentKind, AttachmentValue, CredentialKind, UserType,
+};
 use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::provider_session::{ProviderSession, SessionId};
@@ -28,7 +30,6 @@ use bailiwick_policy::reassignment::Transferable;
 use bailiwick_policy::report::reviews::{ItemFilter, review_page};
 use bailiwick_policy::review::{ReviewCommand, SeenRight, Verdict};
 use bailiwick_policy::schedule::{Failure, Schedule, ScheduleCommand, ScheduleId, ScheduleStatus};
-use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, AttachmentValue};
 use bailiwick_testkit::random::SeededRng;
 
 use super::user_of;

@@ -8,9 +8,10 @@ use bailiwick_fixtures::world::*;
 use bailiwick_policy::ids::{CredentialId, ObjectId, UserId};
 use bailiwick_policy::model::memberships::PlacedMembership;
 use bailiwick_policy::mutation::Mutation;
-use bailiwick_policy::object::{Credential, Membership, Meta, User, UserType};
+use bailiwick_policy::object::{
+    Attachment, AttachmentValue, Credential, Delta, Membership, Meta, Object, User, UserType,
+};
 use bailiwick_policy::state::State;
-use bailiwick_policy::stored::{Attachment, AttachmentValue, Delta, Stored};
 
 use super::{Step, Verdict, ensure, limits, user_of};
 use crate::administrators::Administrator;
@@ -98,7 +99,7 @@ fn with_assignable_groups(&Administrator { state, org, user }: &Administrator<'_
     }
 
     let mut state = state.clone();
-    state.put(&Stored::User(user.with_more(more).into()));
+    state.put(&Object::User(user.with_more(more).into()));
     if !placed.is_empty() {
         let target = user_id(user.id.as_str());
         let value = AttachmentValue::PlacedMemberships(placed);
@@ -146,9 +147,9 @@ fn holds_all_of(before: &State, after: &State, user: &User, subject: &ObjectId) 
         [UserType::Admin, UserType::Owner].iter().position(|it| *it == user.user_type)
     };
     let compared = match after.get(subject) {
-        Some(Stored::User(other)) if rank(&other) <= rank(user) => QUESTIONS,
+        Some(Object::User(other)) if rank(&other) <= rank(user) => QUESTIONS,
         // An application also acts by an access group, which users do not hold in that form.
-        Some(Stored::Application(_)) => SCOPED,
+        Some(Object::Application(_)) => SCOPED,
         _other => return false,
     };
     let answers = |state: &State, of: &ObjectId| -> Vec<bool> {

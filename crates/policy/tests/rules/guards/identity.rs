@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, UserId};
 use bailiwick_policy::mutation::Mutation;
+use bailiwick_policy::object::{Delta, Object};
 use bailiwick_policy::sign_in::SignInCommand;
-use bailiwick_policy::stored::{Delta, Stored};
 
 use super::{Step, Verdict, ensure, user_of};
 
@@ -51,7 +51,7 @@ impl Ledger {
         let is_operator = step.credential().is_some_and(|it| it.as_str() == "sid");
         if is_operator && !matches!(step.mutation, Mutation::Basic(Command::Approve { .. })) {
             let created = step.changes.iter().filter(|it| it.before.is_none());
-            let author = |object: &Stored| (object.id(), object.meta().created_by.to_string());
+            let author = |object: &Object| (object.id(), object.meta().created_by.to_string());
             self.by_operators.extend(created.filter_map(|it| it.after.as_ref()).map(author));
         }
         Ok(())

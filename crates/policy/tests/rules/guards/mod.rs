@@ -33,13 +33,12 @@ use bailiwick_fixtures::world::*;
 use bailiwick_policy::command::{Actor, Command, PutMode, Verb};
 use bailiwick_policy::ids::{CredentialId, ObjectId, Tick, UserId};
 use bailiwick_policy::mutation::Mutation;
-use bailiwick_policy::object::{CredentialKind, UserType};
+use bailiwick_policy::object::{CredentialKind, Delta, UserType};
 use bailiwick_policy::outcome::{AuditRow, Outcome};
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::preview::{Preview, preview};
 use bailiwick_policy::review::ReviewCommand;
 use bailiwick_policy::state::State;
-use bailiwick_policy::stored::Delta;
 use bailiwick_testkit::random::SeededRng;
 
 use crate::histories;

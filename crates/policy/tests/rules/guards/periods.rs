@@ -19,13 +19,12 @@ use bailiwick_policy::decide::request::{Ask, Context};
 use bailiwick_policy::decide::selection::Asked;
 use bailiwick_policy::erasure::Redactor;
 use bailiwick_policy::ids::{ObjectId, Revision, Tick};
-use bailiwick_policy::object::Audience;
+use bailiwick_policy::object::{Audience, Object};
 use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::report::holders::period::{PeriodSearch, Tenure};
 use bailiwick_policy::report::holders::{NamedPlace, RequestedAccess, Source, holders};
 use bailiwick_policy::report::who_can::{PageOf, SubjectlessRequest};
-use bailiwick_policy::stored::Stored;
 use bailiwick_testkit::random::SeededRng;
 
 use super::draw;
@@ -59,7 +58,7 @@ fn world() -> World {
     let mut world = super::world();
     let mut platform = (*world.state.platform).clone();
     platform.default_scopes = vec![(Audience::Employee, vec![id("order.order_readOwn")])];
-    world.state.put(&Stored::Platform(platform.into()));
+    world.state.put(&Object::Platform(platform.into()));
     world
 }
 

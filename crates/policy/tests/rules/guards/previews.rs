@@ -12,9 +12,9 @@ use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::command::{Actor, Command, Verb};
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::mutation::Mutation;
+use bailiwick_policy::object::Delta;
 use bailiwick_policy::place::Place;
 use bailiwick_policy::state::State;
-use bailiwick_policy::stored::Delta;
 
 use super::impacts::{Change, Mention};
 use super::{Step, Verdict, ensure, work};

@@ -10,9 +10,8 @@ use bailiwick_fixtures::world::*;
 use bailiwick_policy::command::{Actor, Command};
 use bailiwick_policy::ids::{ObjectId, Tick};
 use bailiwick_policy::mutation::Mutation;
-use bailiwick_policy::object::Settings;
+use bailiwick_policy::object::{Object, Settings};
 use bailiwick_policy::plan::plan;
-use bailiwick_policy::stored::Stored;
 
 use super::assignments::Assignments;
 use super::{Step, Verdict, work};
@@ -106,7 +105,7 @@ impl Work {
         let mut state = world.state.clone();
         if let Some(settings) = &world.acme_state().settings {
             let settings = Settings { approval_required: false, ..Settings::clone(settings) };
-            state.put(&Stored::Settings(settings.into()));
+            state.put(&Object::Settings(settings.into()));
         }
 
         // The author's credential may have expired since.

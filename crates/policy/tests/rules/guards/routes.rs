@@ -9,8 +9,8 @@ use bailiwick_fixtures::world::{World, default, id, operator, undo};
 use bailiwick_policy::command::{Actor, Command};
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::mutation::Mutation;
+use bailiwick_policy::object::Delta;
 use bailiwick_policy::outcome::Outcome;
-use bailiwick_policy::stored::Delta;
 
 use super::{Step, Verdict, ensure};
 

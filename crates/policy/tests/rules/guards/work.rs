@@ -4,10 +4,10 @@ use bailiwick_fixtures::proposals::approve;
 use bailiwick_fixtures::schedules::run;
 use bailiwick_fixtures::world::*;
 use bailiwick_policy::ids::{ObjectId, Tick};
+use bailiwick_policy::object::{Delta, RecordId};
 use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::schedule::{ScheduleId, ScheduleStatus};
 use bailiwick_policy::state::State;
-use bailiwick_policy::stored::{Delta, RecordId};
 
 pub fn schedule_id(schedule: ScheduleId) -> ObjectId {
     RecordId::Schedule(schedule).object_id(&id("acme"))

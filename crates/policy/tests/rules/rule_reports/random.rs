@@ -13,12 +13,12 @@ use bailiwick_policy::decide::request::Subject;
 use bailiwick_policy::entitlements::Entitlement;
 use bailiwick_policy::impact::{Impact, impact};
 use bailiwick_policy::model::access_rule::RuleTerms;
+use bailiwick_policy::object::{Delta, Object};
 use bailiwick_policy::place::{Bounds, Place, cover};
 use bailiwick_policy::report::actions;
 use bailiwick_policy::report::holders::period::PeriodSearch;
 use bailiwick_policy::report::holders::{NamedPlace, RequestedAccess, Source};
 use bailiwick_policy::report::who_can::PageOf;
-use bailiwick_policy::stored::{Delta, Stored};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::{select, subsequence};
@@ -251,7 +251,7 @@ proptest! {
 
             // A user who is among the changes is compared in full.
             for user in world.acme_state().users.values() {
-                let object = Some(Stored::User(user.clone()));
+                let object = Some(Object::User(user.clone()));
                 planned.changes.push(Delta { before: object.clone(), after: object });
             }
             prop_assert_eq!(planned.impact, impact(&world.state, &after, &planned.changes));

@@ -7,11 +7,11 @@ use bailiwick_fixtures::temporary_places::{HOUR, enrol, hours, promote};
 use bailiwick_fixtures::world::*;
 use bailiwick_policy::command::{Actor, Command, PutMode, Verb};
 use bailiwick_policy::ids::{Revision, Tick};
+use bailiwick_policy::object::{AttachmentEdit, AttachmentKind, Delta};
 use bailiwick_policy::outcome::Code;
 use bailiwick_policy::outcome::RejectionCode::*;
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::state::State;
-use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, Delta};
 use bailiwick_policy::temporary_places::{attachment_id, settled};
 use bailiwick_testkit::random::SeededRng;
 

@@ -10,7 +10,6 @@ use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::place::{Bounds, PlaceLevel};
 use bailiwick_policy::platform::{Platform, StandardSet};
 use bailiwick_policy::report::list::{Anchor, Item, List, ListQuery, list};
-use bailiwick_policy::stored::Stored;
 
 fn user<'a>(world: &'a World, user: &str) -> &'a User {
     world.acme_state().users.get(user).expect("the user is there")
@@ -1054,7 +1053,7 @@ fn what_the_catalogue_drops_stays_as_an_inert_tombstone() {
     platform.modules.retain(|module| module.id.as_str() != "Member Care/Customer Profile");
     platform.sets.retain(|set| !is_dropped(set));
     platform.version += 1;
-    world.state.put(&Stored::Platform(platform.into()));
+    world.state.put(&Object::Platform(platform.into()));
     assert_eq!(
         may(&world, "sid", "Member Care/Customer Profile:view", "zone:South").reason,
         Reason::ModuleUnknown

@@ -10,7 +10,6 @@ use bailiwick_policy::object::*;
 use bailiwick_policy::outcome::{Code, RejectionCode};
 use bailiwick_policy::permission::Action;
 use bailiwick_policy::place::{Bounds, Place};
-use bailiwick_policy::stored::{Delta, Stored};
 
 const ADMIN: &str = "acme-adm";
 const NORTH: &str = "acme-nor";
@@ -271,7 +270,7 @@ fn um_4_undo_gives_no_more_than_is_held() {
 }
 
 /// Puts an object by the most general command, which undoes an entry.
-fn put(world: &World, after: Stored) -> Command {
+fn put(world: &World, after: Object) -> Command {
     let before = world.state.get(&after.id());
     Command::Revert { of: Revision(1), changes: vec![Delta { before, after: Some(after) }] }
 }
@@ -283,7 +282,7 @@ fn um_4_membership_gives_what_the_groups_controls_hold() {
         let user = &world.acme_state().users[user];
         let mut more = user.more().clone();
         more.groups = vec![Membership { group: id(group), bounds: Bounds::ALWAYS }];
-        put(world, Stored::User(user.with_more(more).into()))
+        put(world, Object::User(user.with_more(more).into()))
     };
     let (pickers, keepers, nobody) = (
         with_group(&world, "sam", "pickers"),
@@ -323,7 +322,7 @@ fn um_4_controls_give_their_scopes_to_those_who_have_them() {
             controls: vec![grant].into(),
             ..(*world.acme_state().user_groups["nobody"]).clone()
         };
-        put(world, Stored::UserGroup(group.into()))
+        put(world, Object::UserGroup(group.into()))
     };
     for (control, at) in
         [("stock", &["zone:North"][..]), ("orders", &["zone:South"]), ("orders", &[])]
@@ -344,7 +343,7 @@ fn um_4_controls_give_their_scopes_to_those_who_have_them() {
         scopes: vec![id("acme.stock"), id("order.order_read")].into(),
         ..(**control).clone()
     };
-    let command = put(&world, Stored::Control(grown.into()));
+    let command = put(&world, Object::Control(grown.into()));
     assert_eq!(no(&mut world, NORTH, command), RejectionCode::DelegationExceedsOwn);
 }
 

@@ -15,7 +15,6 @@ use bailiwick_policy::object::*;
 use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::place::Place;
 use bailiwick_policy::report::list::{Anchor, Item, List, ListQuery, Window, item, list};
-use bailiwick_policy::stored::{Delta, Stored};
 use proptest::prelude::*;
 
 use crate::app::set_platform;
@@ -444,7 +443,7 @@ proptest! {
             let Some(shown) = reduced(&world.state, &viewer) else { continue };
             // The org's own record contains everything else, so it is there whether the person can
             // see it or not.
-            let counted = |object: &Stored| !matches!(object, Stored::Org(_) | Stored::Platform(_) | Stored::Cluster(_) | Stored::Clock(_));
+            let counted = |object: &Object| !matches!(object, Object::Org(_) | Object::Platform(_) | Object::Cluster(_) | Object::Clock(_));
             let seen = world.state.objects().filter(counted).map(|object| object.id()).filter(|id| visible(&viewer, &world.state, id));
             prop_assert_eq!(shown.objects().filter(counted).map(|object| object.id()).collect::<Vec<_>>(), seen.collect::<Vec<_>>(), "{}", user);
             // Pages are computed without that reduced state. They must equal what it would show to

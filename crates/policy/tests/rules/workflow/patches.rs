@@ -15,7 +15,6 @@ use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::preview::{effective_command, preview};
 use bailiwick_policy::schedule::ScheduleId;
-use bailiwick_policy::stored::{Delta, Stored};
 
 const GET: &str = "GET /v2/customers";
 const POST: &str = "POST /v2/customers";
@@ -362,7 +361,7 @@ fn clients_cannot_send_a_patch() {
     let proposal = world.proposed("acme-ann", cell("Read"));
     let patch = Command::clone(&world.acme_state().proposals[&proposal].command);
     let Command::Apply { changes, .. } = &patch else { unreachable!("not a patch: {patch:?}") };
-    assert!(matches!(changes[0], Delta { after: Some(Stored::Proposal(_)), .. }));
+    assert!(matches!(changes[0], Delta { after: Some(Object::Proposal(_)), .. }));
     assert_eq!(world.no(patch.clone()), RejectionCode::WrongKind);
     assert_eq!(world.no(propose(patch)), RejectionCode::WrongKind);
 }

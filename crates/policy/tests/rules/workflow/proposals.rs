@@ -15,7 +15,6 @@ use bailiwick_policy::outcome::{Code, Outcome, Rejection, RejectionCode};
 use bailiwick_policy::plan::{is_undoable, plan};
 use bailiwick_policy::preview::preview;
 use bailiwick_policy::report::list::{Anchor, Item, List, ListQuery, list};
-use bailiwick_policy::stored::{Delta, Stored};
 use proptest::prelude::*;
 
 #[test]
@@ -34,7 +33,7 @@ fn a_change_takes_effect_when_a_second_person_approves_it() {
         .find_map(|change| change.before.as_ref())
         .expect("the proposal went with it, in one entry");
     assert!(
-        matches!(settled, Stored::Proposal(proposal) if *proposal.meta.created_by == *"user:ann")
+        matches!(settled, Object::Proposal(proposal) if *proposal.meta.created_by == *"user:ann")
     );
     assert_eq!(&*world.group("Kiosk").meta.created_by, "user:ann", "whoever proposed it made it");
     assert_eq!(world.group("Kiosk").meta.revision, world.state.revision);
@@ -587,7 +586,7 @@ pub fn refusal(code: RejectionCode) -> Option<(World, Actor, Command)> {
 
 /// Removes times: a proposed change is made later than a direct one.
 fn without_timestamps(changes: &[Delta]) -> Vec<Delta> {
-    let undate = |object: &Option<Stored>| {
+    let undate = |object: &Option<Object>| {
         let mut object = object.clone()?;
         let meta = object.meta_mut();
         *meta = Meta {

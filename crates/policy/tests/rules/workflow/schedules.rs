@@ -15,12 +15,11 @@ use bailiwick_policy::limits::{
     SCHEDULE_AHEAD_MS_MAX, SCHEDULES_FINISHED_MAX, SCHEDULES_OF_ONE_MAX,
 };
 use bailiwick_policy::mutation::Mutation;
-use bailiwick_policy::object::CredentialKind;
+use bailiwick_policy::object::{CredentialKind, Delta, RecordId};
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::preview::preview;
 use bailiwick_policy::schedule::{Failure, ScheduleCommand, ScheduleId, ScheduleStatus};
-use bailiwick_policy::stored::{Delta, RecordId};
 
 #[test]
 fn a_change_runs_once_at_its_time_in_its_authors_name_and_can_be_undone() {

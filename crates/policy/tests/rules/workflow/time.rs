@@ -11,7 +11,6 @@ use bailiwick_policy::limits::TICK_EXPIRIES_MAX;
 use bailiwick_policy::object::*;
 use bailiwick_policy::outcome::{Outcome, RejectionCode};
 use bailiwick_policy::place::{Bounds, Place};
-use bailiwick_policy::stored::Stored;
 
 use crate::app::*;
 
@@ -144,7 +143,7 @@ fn edit_bob(world: &mut World, change: impl FnOnce(&mut UserMore)) {
     let bob = world.acme_state().users.get("bob").expect("bob").clone();
     let mut more = bob.more().clone();
     change(&mut more);
-    world.state.put(&Stored::User(std::sync::Arc::new(bob.with_more(more))));
+    world.state.put(&Object::User(std::sync::Arc::new(bob.with_more(more))));
 }
 
 fn asks_for(world: &World, ask: bailiwick_policy::decide::request::Ask<'_>) -> Reason {
@@ -176,7 +175,7 @@ fn permission_sets_flip_at_the_ticks_revision() {
 fn memberships_and_controls_of_groups_flip_at_the_ticks_revision() {
     let scope = bailiwick_policy::decide::request::Ask::Scope { scope: "brand.brand_read" };
     let group = |control: Bounds| {
-        Stored::UserGroup(std::sync::Arc::new(UserGroup {
+        Object::UserGroup(std::sync::Arc::new(UserGroup {
             org: id("acme"),
             id: id("brands"),
             name: id("Brands"),
@@ -279,8 +278,8 @@ fn break_glass_goes_back_by_itself() {
     assert!(tick(&mut world, end.0 - 1_001).row.is_none());
     let row = tick(&mut world, end.0).row.expect("it goes back");
     assert_eq!(row.actor, Actor::System);
-    let without_clock = |objects: Vec<Stored>| -> Vec<Stored> {
-        objects.into_iter().filter(|object| !matches!(object, Stored::Clock(_))).collect()
+    let without_clock = |objects: Vec<Object>| -> Vec<Object> {
+        objects.into_iter().filter(|object| !matches!(object, Object::Clock(_))).collect()
     };
     assert_eq!(without_clock(content(&world.state)), before, "observing or not, as it was");
     assert_eq!(may(&world, "till:south-1/t1", "GET /v2/webhooks"), Reason::ResourceNone);

@@ -6,10 +6,9 @@ use bailiwick_policy::command::{Actor, Command};
 use bailiwick_policy::decide::request::Reason;
 use bailiwick_policy::document::Document;
 use bailiwick_policy::ids::*;
-use bailiwick_policy::object::{CredentialKind, Group, Store, Tombstone};
+use bailiwick_policy::object::{CredentialKind, Delta, Group, Object, Store, Tombstone};
 use bailiwick_policy::outcome::{Outcome, RejectionCode};
 use bailiwick_policy::plan::is_undoable;
-use bailiwick_policy::stored::{Delta, Stored};
 use proptest::prelude::*;
 
 #[test]
@@ -164,27 +163,27 @@ fn a_forged_inverse_is_refused() {
     let mut world = World::acme();
     world.ok(remove(till_id("north-1", "t1")));
     let revert = |changes: Vec<Delta>| Command::Revert { of: Revision(3), changes };
-    let edit = |object: Stored, change: &dyn Fn(&mut Stored)| {
+    let edit = |object: Object, change: &dyn Fn(&mut Object)| {
         let mut after = object.clone();
         change(&mut after);
         vec![Delta { before: Some(object), after: Some(after) }]
     };
     let group = |name: &str, edited: &dyn Fn(&mut Group)| {
-        edit(Stored::Group(World::acme().group(name).clone()), &|o| {
-            if let Stored::Group(group) = o {
+        edit(Object::Group(World::acme().group(name).clone()), &|o| {
+            if let Object::Group(group) = o {
                 edited(std::sync::Arc::make_mut(group));
             }
         })
     };
     let store = |edited: &dyn Fn(&mut Store)| {
-        edit(Stored::Store(World::acme().store("south-1").clone()), &|o| {
-            if let Stored::Store(store) = o {
+        edit(Object::Store(World::acme().store("south-1").clone()), &|o| {
+            if let Object::Store(store) = o {
                 edited(std::sync::Arc::make_mut(store));
             }
         })
     };
     let retired = world.acme_state().retired.values().next().expect("the till's id").clone();
-    let unretire = vec![Delta { before: Some(Stored::Tombstone(retired)), after: None }];
+    let unretire = vec![Delta { before: Some(Object::Tombstone(retired)), after: None }];
     let retire = Tombstone {
         org: id("acme"),
         what: "store:south-1".into(),
@@ -196,7 +195,7 @@ fn a_forged_inverse_is_refused() {
         (
             RejectionCode::BuiltinImmutable,
             vec![Delta {
-                before: Some(Stored::Group(World::acme().group("Admin").clone())),
+                before: Some(Object::Group(World::acme().group("Admin").clone())),
                 after: None,
             }],
         ),
@@ -205,7 +204,7 @@ fn a_forged_inverse_is_refused() {
         (RejectionCode::IdRetired, unretire),
         (
             RejectionCode::NotUndoable,
-            vec![Delta { before: None, after: Some(Stored::Tombstone(retire.into())) }],
+            vec![Delta { before: None, after: Some(Object::Tombstone(retire.into())) }],
         ),
         (RejectionCode::NotUndoable, vec![Delta { before: None, after: None }]),
         (RejectionCode::NothingNamed, Vec::new()),
@@ -260,7 +259,7 @@ proptest! {
         }
         // Credentials and deleted users can't be restored.
         let stays = |change: &Delta| match (&change.before, &change.after) {
-            (_, Some(Stored::Credential(_))) | (Some(Stored::User(_)), None) => false,
+            (_, Some(Object::Credential(_))) | (Some(Object::User(_)), None) => false,
             _other => true,
         };
         let all = rows.iter().all(|row| row.actor != Actor::System && row.changes.iter().all(stays));

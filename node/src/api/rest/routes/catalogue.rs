@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use bailiwick_policy::ids::{ModuleId, ObjectId, PrivilegeId};
+use bailiwick_policy::object::AttachmentEdit;
 use bailiwick_policy::permission::{Action, Actions};
 use bailiwick_policy::platform;
 use bailiwick_policy::report::list::{Item, List};
-use bailiwick_policy::stored::AttachmentEdit;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};

@@ -8,8 +8,8 @@ use bailiwick_policy::condition::{Property, PropertyType, WrittenTest};
 use bailiwick_policy::ids::{EntityId, ObjectId, OrgCode, ScopeId};
 use bailiwick_policy::limits::{ACTION_ROWS_MAX, ACTION_SCOPES_MAX, ROW_TESTS_MAX};
 use bailiwick_policy::name::Name;
+use bailiwick_policy::object::{AttachmentKind, AttachmentValue, Object};
 use bailiwick_policy::report::list::{Item, List};
-use bailiwick_policy::stored::{AttachmentKind, AttachmentValue, Stored};
 use bailiwick_policy::{action_table as model, object};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
@@ -163,8 +163,8 @@ impl Editable for Entities {
     fn replace(edits: &mut Edits<'_>, current: &Entry, body: EntityBody) -> Result<(), Problem> {
         let Item::Entity { entity, .. } = &current.item else { return Err(unexpected(current)) };
         let after = object::Entity { name: body.name.0.clone(), ..(**entity).clone() };
-        let before = Stored::Entity(entity.clone());
-        let after = Stored::Entity(after.into());
+        let before = Object::Entity(entity.clone());
+        let after = Object::Entity(after.into());
         edits.push_if(before != after, replace_object(edits.org.clone(), before, after));
         set_table(edits, Some(current), body)
     }

@@ -6,8 +6,8 @@ use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ExternalId, OrgCode};
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object;
+use bailiwick_policy::object::{AttachmentKind, AttachmentValue, Delta, Object};
 use bailiwick_policy::report::list::List;
-use bailiwick_policy::stored::{AttachmentKind, AttachmentValue, Delta, Stored};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -91,7 +91,7 @@ pub fn immutable(field: &str, differs: bool) -> Result<(), Problem> {
 }
 
 /// Replaces an object whose kind has no edit command. Like a policy file, this needs an owner.
-pub fn replace_object(org: OrgCode, before: Stored, after: Stored) -> Command {
+pub fn replace_object(org: OrgCode, before: Object, after: Object) -> Command {
     let changes = vec![Delta { before: Some(before), after: Some(after) }];
     Mutation::Apply { org, changes }.into_command()
 }

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, ResourceId};
 use bailiwick_policy::object;
+use bailiwick_policy::object::Object;
 use bailiwick_policy::report::list::{Item, List};
-use bailiwick_policy::stored::Stored;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -104,8 +104,8 @@ impl Editable for Resources {
             return Err(unexpected(current));
         };
         let after = object::Resource { description: body.description.0, ..(**resource).clone() };
-        let before = Stored::Resource(resource.clone());
-        let after = Stored::Resource(after.into());
+        let before = Object::Resource(resource.clone());
+        let after = Object::Resource(after.into());
         edits.push(replace_object(edits.org.clone(), before, after));
         Ok(())
     }

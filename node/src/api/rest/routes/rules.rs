@@ -9,8 +9,8 @@ use bailiwick_policy::ids::{ObjectId, OrgCode, RuleId, UserGroupId, UserId};
 use bailiwick_policy::limits::{RULE_PLACES_MAX, RULE_TESTS_MAX};
 use bailiwick_policy::model::access_rule::{AccessRule, RuleCommand, RuleTerms};
 use bailiwick_policy::mutation::Mutation;
+use bailiwick_policy::object::Object;
 use bailiwick_policy::place::Place;
-use bailiwick_policy::stored::Stored;
 use bailiwick_rpc::api::RuleFilter;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -128,8 +128,8 @@ fn everywhere() -> Vec<Valid<Place>> {
     vec![Valid(Place::Org)]
 }
 
-fn view(object: Stored) -> Option<Rule> {
-    let Stored::Rule(rule) = object else { return None };
+fn view(object: Object) -> Option<Rule> {
+    let Object::Rule(rule) = object else { return None };
     let terms = &rule.terms;
     Some(Rule {
         id: Valid(rule.id.clone()),

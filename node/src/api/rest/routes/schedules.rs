@@ -2,8 +2,8 @@
 
 use bailiwick_admin::results::change::{ChangeRecord, ImpactReport};
 use bailiwick_admin::results::schedules::{BasisRecord, ScheduleRecord};
+use bailiwick_policy::object::RecordId;
 use bailiwick_policy::schedule::{ScheduleCommand, ScheduleId, ScheduleStatus};
-use bailiwick_policy::stored::RecordId;
 use bailiwick_rpc::api::{ApiError, At, PreviewReply, SchedulesReply, SchedulesRequest};
 use bailiwick_rpc::call::{DeferredPreviewRequest, ScheduleObjectsRequest};
 use schemars::JsonSchema;

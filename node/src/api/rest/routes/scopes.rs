@@ -5,11 +5,10 @@ use std::sync::Arc;
 use axum::http::StatusCode;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, ScopeId};
-use bailiwick_policy::object::{self, Meta};
+use bailiwick_policy::object::{self, Meta, Object};
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::report::list::{Item, List};
 use bailiwick_policy::scopes::Tier;
-use bailiwick_policy::stored::Stored;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -140,7 +139,7 @@ impl Editable for Scopes {
             let org = org.clone();
             let id = scope.clone();
             let meta = Meta::default();
-            Stored::Scope(Arc::new(object::Scope { org, id, description, own: *own, meta }))
+            Object::Scope(Arc::new(object::Scope { org, id, description, own: *own, meta }))
         };
         let before = described(description.clone());
         let after = described(body.description.0);

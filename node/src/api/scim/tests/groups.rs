@@ -4,8 +4,7 @@ use bailiwick_policy::codec::Compound;
 use bailiwick_policy::command::{Command, PutMode};
 use bailiwick_policy::directory::Link;
 use bailiwick_policy::limits::MEMBERS_MAX;
-use bailiwick_policy::object::UserType;
-use bailiwick_policy::stored::{AttachmentEdit, AttachmentValue};
+use bailiwick_policy::object::{AttachmentEdit, AttachmentValue, UserType};
 use serde_json::{Value, json};
 
 use super::{Node, id, sorted, user_id, user_row};

@@ -17,9 +17,10 @@ use bailiwick_policy::codec::Compound;
 use bailiwick_policy::command::{Command, Field, NewKey, UserRow};
 use bailiwick_policy::directory::{Directory, Link};
 use bailiwick_policy::ids::{ObjectId, Revision};
-use bailiwick_policy::object::{ApplicationType, Secret, User, UserType};
+use bailiwick_policy::object::{
+    ApplicationType, AttachmentEdit, AttachmentValue, Secret, User, UserType,
+};
 use bailiwick_policy::place::Place;
-use bailiwick_policy::stored::{AttachmentEdit, AttachmentValue};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value, json};
 use tokio::sync::Semaphore;

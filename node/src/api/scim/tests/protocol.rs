@@ -6,7 +6,7 @@ use bailiwick_pdp::admission::Quotas;
 use bailiwick_policy::codec::Compound;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::ObjectId;
-use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind};
+use bailiwick_policy::object::{AttachmentEdit, AttachmentKind};
 use serde_json::json;
 use tower::ServiceExt;
 

@@ -1,8 +1,7 @@
 //! Changes of users, and what a directory must not do to them.
 
 use bailiwick_policy::command::{Command, PutMode, UserRow};
-use bailiwick_policy::object::UserType;
-use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind};
+use bailiwick_policy::object::{AttachmentEdit, AttachmentKind, UserType};
 use serde_json::{Value, json};
 
 use super::super::USER_SCHEMA;

@@ -6,7 +6,7 @@ use bailiwick_policy::codec::Compound;
 use bailiwick_policy::command::{Assign, Command, Verb};
 use bailiwick_policy::exclusion::Exclusion;
 use bailiwick_policy::ids::ObjectId;
-use bailiwick_policy::stored::{AttachmentEdit, AttachmentValue};
+use bailiwick_policy::object::{AttachmentEdit, AttachmentValue};
 
 use super::script::{OWNER, Script};
 use crate::error::BoxError;

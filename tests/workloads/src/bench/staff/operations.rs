@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use bailiwick_node::follower::Upstream;
 use bailiwick_node::lease::{Lease, Packed, Poll, Update};
-use bailiwick_policy::stored::Stored;
+use bailiwick_policy::object::Object;
 use bailiwick_policy::version::VersionRange;
 use bailiwick_rpc::net::Tcp;
 use bailiwick_rpc::token::Token;
@@ -292,7 +292,7 @@ fn suspended_users(update: Update) -> Result<Vec<String>, String> {
     for bytes in update.parts {
         let part = Packed::from(bytes).unpack().map_err(|error| error.to_string())?;
         for object in &part.objects {
-            if let Stored::User(user) = object
+            if let Object::User(user) = object
                 && !user.active
             {
                 users.push(user.id.as_str().to_owned());

@@ -10,9 +10,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use bailiwick_policy::object::UserType;
+use bailiwick_policy::object::{Delta, Object, UserType};
 use bailiwick_policy::report::matrix::MatrixKind;
-use bailiwick_policy::stored::{Delta, Stored};
 
 use super::describe;
 use super::grants::{self, CellEdit, Entry};
@@ -47,9 +46,9 @@ type DerivedChange = (Staged, Vec<CellId>);
 pub struct Draft {
     cells: BTreeMap<CellId, CellEdit>,
     /// The edited objects and the signed-in user, as they were last read.
-    objects: BTreeMap<ObjectId, Stored>,
+    objects: BTreeMap<ObjectId, Object>,
     /// The same objects, as they were first read.
-    originals: BTreeMap<ObjectId, Stored>,
+    originals: BTreeMap<ObjectId, Object>,
     /// Whether the signed-in user's own record could not be read.
     is_user_hidden: bool,
     /// The pending changes, each with the cells that it contains.
@@ -84,7 +83,7 @@ impl Draft {
     }
 
     /// Stores an object, unless a later version is known.
-    fn store_object(&mut self, object: &Stored) {
+    fn store_object(&mut self, object: &Object) {
         let known = self.objects.get(&object.id()).map(|known| known.meta().revision);
         if known < Some(object.meta().revision) {
             self.originals.entry(object.id()).or_insert_with(|| object.clone());
@@ -187,7 +186,7 @@ impl Draft {
 }
 
 /// Adapts an edit to a cell that somebody else has set to `stored`, and returns a warning.
-fn resolve_conflict(kind: MatrixKind, edit: &mut CellEdit, object: &Stored, stored: u8) -> String {
+fn resolve_conflict(kind: MatrixKind, edit: &mut CellEdit, object: &Object, stored: u8) -> String {
     let meta = object.meta();
     if kind == MatrixKind::SetsModules {
         // Actions are independent, so the colleague's and the user's both apply.
@@ -268,7 +267,7 @@ fn own_user(model: &Model) -> Option<ObjectId> {
 /// Whether the signed-in user may send `Command::Apply`.
 fn may_apply(model: &Model) -> bool {
     match own_user(model).and_then(|id| model.matrices.draft.objects.get(&id)) {
-        Some(Stored::User(user)) => user.user_type == UserType::Owner,
+        Some(Object::User(user)) => user.user_type == UserType::Owner,
         _ => model.who.as_ref().is_some_and(|who| who.kind == "operator"),
     }
 }

@@ -6,11 +6,10 @@ use std::str::FromStr;
 use bailiwick_policy::access::{Grant, Levels};
 use bailiwick_policy::command::{Assign, Reference, Verb};
 use bailiwick_policy::ids::{OrgCode, Revision};
-use bailiwick_policy::object::{ControlGrant, RoleGrant, SetGrant, User};
+use bailiwick_policy::object::{ControlGrant, Object, RoleGrant, SetGrant, User};
 use bailiwick_policy::permission::{Actions, ModuleGrant};
 use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::report::matrix::{Heading, HeadingKind, MatrixKind, NamedPlace};
-use bailiwick_policy::stored::Stored;
 
 use super::describe;
 use super::draft::CellId;
@@ -53,17 +52,17 @@ pub fn column_object(org: &OrgCode, column: &Heading) -> Option<ObjectId> {
 }
 
 /// The value that an object stores for a cell.
-pub fn stored_value(object: &Stored, (id, edit): Entry<'_>) -> Option<u8> {
+pub fn stored_value(object: &Object, (id, edit): Entry<'_>) -> Option<u8> {
     let row = id.row.as_str();
     Some(match object {
-        Stored::Group(group) => group.levels(&row.parse().ok()?, id.kind.class()?).bits(),
-        Stored::Set(set) => {
+        Object::Group(group) => group.levels(&row.parse().ok()?, id.kind.class()?).bits(),
+        Object::Set(set) => {
             let grant = set.grants.iter().find(|grant| grant.module.as_str() == row);
             grant.map_or(0, |grant| grant.actions.bits())
         }
-        Stored::Control(control) => control.scopes.iter().any(|scope| scope.as_str() == row).into(),
-        Stored::Role(role) => role.rights.iter().any(|right| right.as_str() == row).into(),
-        Stored::User(user) => {
+        Object::Control(control) => control.scopes.iter().any(|scope| scope.as_str() == row).into(),
+        Object::Role(role) => role.rights.iter().any(|right| right.as_str() == row).into(),
+        Object::User(user) => {
             let is_at_place = |grant: &SetGrant| {
                 edit.place.as_ref().is_none_or(|named| grant.places.contains(&named.place))
             };
@@ -73,16 +72,16 @@ pub fn stored_value(object: &Stored, (id, edit): Entry<'_>) -> Option<u8> {
                 .any(|grant| grant.set.as_str() == row && is_at_place(grant))
                 .into()
         }
-        Stored::UserGroup(group) => {
+        Object::UserGroup(group) => {
             group.controls.iter().any(|grant| grant.control.as_str() == row).into()
         }
-        Stored::Application(app) => app.roles.iter().any(|grant| grant.role.as_str() == row).into(),
+        Object::Application(app) => app.roles.iter().any(|grant| grant.role.as_str() == row).into(),
         _ => return None,
     })
 }
 
 /// Returns an object with its staged cells changed, and everything else as it was.
-pub fn edited(object: &Stored, cells: &[Entry<'_>]) -> Option<Stored> {
+pub fn edited(object: &Object, cells: &[Entry<'_>]) -> Option<Object> {
     let mut object = object.clone();
     for cell in cells {
         apply(&mut object, *cell)?;
@@ -92,41 +91,41 @@ pub fn edited(object: &Stored, cells: &[Entry<'_>]) -> Option<Stored> {
 
 /// Changes one cell of an object. Returns `None` if the row's ID is invalid, or if the object has
 /// no cells.
-fn apply(object: &mut Stored, (id, edit): Entry<'_>) -> Option<()> {
+fn apply(object: &mut Object, (id, edit): Entry<'_>) -> Option<()> {
     let row = id.row.as_str();
     let is_granted = edit.to != 0;
     match object {
-        Stored::Group(group) => {
+        Object::Group(group) => {
             let mut grant = level_grant((id, edit))?;
             let present = group.cell(&grant.resource, grant.class);
             grant.narrow = present.and_then(|present| present.narrow.clone());
             let key = |grant: &Grant| (grant.resource.clone(), grant.class);
             replace(&mut Arc::make_mut(group).grants, grant, is_granted, key);
         }
-        Stored::Set(set) => {
+        Object::Set(set) => {
             let key = |grant: &ModuleGrant| grant.module.clone();
             replace(&mut Arc::make_mut(set).grants, module_grant((id, edit))?, is_granted, key);
         }
-        Stored::Control(control) => {
+        Object::Control(control) => {
             replace(&mut Arc::make_mut(control).scopes, row.parse().ok()?, is_granted, Clone::clone)
         }
-        Stored::Role(role) => {
+        Object::Role(role) => {
             replace(&mut Arc::make_mut(role).rights, row.parse().ok()?, is_granted, Clone::clone)
         }
-        Stored::UserGroup(group) => {
+        Object::UserGroup(group) => {
             let control = row.parse().ok()?;
             let grant = ControlGrant { control, places: Vec::new(), bounds: Bounds::ALWAYS };
             let key = |grant: &ControlGrant| grant.control.clone();
             replace(&mut Arc::make_mut(group).controls, grant, is_granted, key);
         }
-        Stored::Application(application) => {
+        Object::Application(application) => {
             let application = Arc::make_mut(application);
             let grant = RoleGrant { role: row.parse().ok()?, bounds: Bounds::ALWAYS };
             replace(&mut application.roles, grant, is_granted, |grant| grant.role.clone());
             // Any assignment removes the inert roles (APP-15).
             application.inert_roles = Arc::default();
         }
-        Stored::User(user) => *user = Arc::new(with_set(user, (id, edit))?),
+        Object::User(user) => *user = Arc::new(with_set(user, (id, edit))?),
         _ => return None,
     }
     Some(())
@@ -190,9 +189,9 @@ fn module_grant((id, edit): Entry<'_>) -> Option<ModuleGrant> {
 
 /// Whether one command can change these cells of an object. Assignments are either added or
 /// removed: replacing them all would also replace those that the user may not see.
-pub fn fit_one_command(object: &Stored, cells: &[Entry<'_>]) -> bool {
+pub fn fit_one_command(object: &Object, cells: &[Entry<'_>]) -> bool {
     let has_assignments =
-        matches!(object, Stored::User(_) | Stored::UserGroup(_) | Stored::Application(_));
+        matches!(object, Object::User(_) | Object::UserGroup(_) | Object::Application(_));
     !has_assignments || verb(cells) != Verb::Set
 }
 
@@ -205,33 +204,33 @@ fn verb(cells: &[Entry<'_>]) -> Verb {
 }
 
 /// The command that changes cells of one object. The cells must [`fit_one_command`].
-pub fn command(object: &Stored, cells: &[Entry<'_>]) -> Option<Command> {
+pub fn command(object: &Object, cells: &[Entry<'_>]) -> Option<Command> {
     let org = object.org()?.clone();
     let verb = verb(cells);
     let name = None;
     let description = None;
     let rows = || cells.iter().map(|(id, _)| id.row.as_str());
     Some(match edited(object, cells)? {
-        Stored::Group(group) => {
+        Object::Group(group) => {
             let cells = cells.iter().copied().map(level_grant).collect::<Option<_>>()?;
             let group = group.id.clone().into();
             Command::EditGroup { org, group, name, description, cells, widen: Vec::new() }
         }
-        Stored::Set(set) => {
+        Object::Set(set) => {
             let grants = cells.iter().copied().map(module_grant).collect::<Option<_>>()?;
             Command::EditSet { org, set: set.id.as_str().into(), name, description, grants }
         }
-        Stored::Control(control) => {
+        Object::Control(control) => {
             let scopes = operands(verb, &control.scopes, cells)?;
             let control = Reference::from(control.id.as_str());
             Command::EditControl { org, control, name, description, verb, scopes, audience: None }
         }
-        Stored::Role(role) => {
+        Object::Role(role) => {
             let rights = operands(verb, &role.rights, cells)?;
             let role = role.id.as_str().into();
             Command::EditRole { org, role, name, description, verb, rights }
         }
-        Stored::User(user) => {
+        Object::User(user) => {
             let assign = |(id, edit): &Entry<'_>| {
                 let places = if edit.to == 0 { Vec::new() } else { assigned_places(&user, edit) };
                 Assign::new(id.row.as_str()).at(places)
@@ -239,12 +238,12 @@ pub fn command(object: &Stored, cells: &[Entry<'_>]) -> Option<Command> {
             let sets = cells.iter().map(assign).collect();
             Command::AssignSets { org, user: user.id.clone(), verb, sets, permissions: Vec::new() }
         }
-        Stored::UserGroup(group) => {
+        Object::UserGroup(group) => {
             let group = group.id.as_str().into();
             let controls = rows().map(Assign::new).collect();
             Command::AssignControls { org, group, verb, controls, users: Vec::new() }
         }
-        Stored::Application(application) => {
+        Object::Application(application) => {
             let roles = rows().map(Assign::new).collect();
             Command::AssignRoles { org, application: application.id.clone(), verb, roles }
         }
@@ -262,7 +261,7 @@ fn operands<T: Clone + FromStr>(verb: Verb, edited: &[T], cells: &[Entry<'_>]) -
 }
 
 /// Describes the edit of one cell.
-pub fn sentence(object: &Stored, (id, edit): Entry<'_>) -> String {
+pub fn sentence(object: &Object, (id, edit): Entry<'_>) -> String {
     use MatrixKind::*;
     let column = &edit.column_name;
     let row = describe::row_name(id.kind, &edit.row_name);
@@ -278,7 +277,7 @@ pub fn sentence(object: &Stored, (id, edit): Entry<'_>) -> String {
         (UsersSets, _) => {
             let places = match (&edit.place, object) {
                 (Some(named), _) => vec![named.name.clone()],
-                (None, Stored::User(user)) => {
+                (None, Object::User(user)) => {
                     user.more().places.iter().map(ToString::to_string).collect()
                 }
                 (None, _) => Vec::new(),

@@ -2,9 +2,8 @@
 
 use bailiwick_admin::results::attachments::AttachedFields;
 use bailiwick_policy::model::memberships::PlacedMembership;
-use bailiwick_policy::object::User;
+use bailiwick_policy::object::{Attachment, AttachmentValue, User};
 use bailiwick_policy::report::attachments::kinds_of;
-use bailiwick_policy::stored::{Attachment, AttachmentValue};
 use bailiwick_rpc::api::AttachmentsRequest;
 
 use crate::cli::attachments::target_of;

@@ -1,7 +1,7 @@
 //! The tabs that show a report about a record as a table: Usage, History and Managers.
 
 use bailiwick_policy::codec::IdKind;
-use bailiwick_policy::stored::{AttachmentKind, Delta};
+use bailiwick_policy::object::{AttachmentKind, Delta};
 use bailiwick_rpc::api::{
     AbleRow, AuditEntry, AuditQuery, CheckContext, HistoryEvent, HistoryReply, UsageReply,
     UsageRequest, UsageRow, WhoCanRequest,

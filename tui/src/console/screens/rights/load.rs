@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use bailiwick_admin::parse::parse_object;
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::model::memberships::PlacedMembership;
+use bailiwick_policy::object::AttachmentValue;
 use bailiwick_policy::report::actions::ActionRight;
 use bailiwick_policy::report::limit::Limit;
 use bailiwick_policy::report::rights::{Right, Rights, Source};
-use bailiwick_policy::stored::AttachmentValue;
 use bailiwick_rpc::api::{At, RightsReply, RightsRequest};
 use bailiwick_rpc::call::ActionsRequest;
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use bailiwick_policy::ids::RuleId;
 use bailiwick_policy::model::access_rule::RuleCommand;
 use bailiwick_policy::mutation::Mutation;
-use bailiwick_policy::stored::Stored;
+use bailiwick_policy::object::Object;
 
 use super::all;
 use crate::console::screens::prelude::*;
@@ -33,8 +33,8 @@ pub fn is_intent(mutation: &Mutation) -> bool {
 }
 
 /// The rules as the user sees them. A preview compares against these to detect concurrent edits.
-pub fn seen(model: &Model) -> Vec<Stored> {
-    all(model).into_iter().map(Stored::Rule).collect()
+pub fn seen(model: &Model) -> Vec<Object> {
+    all(model).into_iter().map(Object::Rule).collect()
 }
 
 /// An edit replaces whole lists, so a rule can have only one pending change.

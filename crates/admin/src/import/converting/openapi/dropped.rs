@@ -10,9 +10,8 @@ use std::sync::Arc;
 use bailiwick_policy::command::{Command, EndpointRow};
 use bailiwick_policy::ids::{OrgCode, ResourceId};
 use bailiwick_policy::limits::IMPORT_ROWS_MAX;
-use bailiwick_policy::object::Endpoint;
+use bailiwick_policy::object::{Delta, Endpoint, Object};
 use bailiwick_policy::path::{method_and_parts, takes_calls};
-use bailiwick_policy::stored::{Delta, Stored};
 
 use super::Options;
 
@@ -76,7 +75,7 @@ fn base_path(path: &str, operation: &str) -> String {
 /// The commands that remove endpoints, unless they have changed meanwhile.
 pub fn removals(endpoints: &[Arc<Endpoint>], org: &OrgCode) -> Vec<Command> {
     let removal =
-        |it: &Arc<Endpoint>| Delta { before: Some(Stored::Endpoint(it.clone())), after: None };
+        |it: &Arc<Endpoint>| Delta { before: Some(Object::Endpoint(it.clone())), after: None };
     let command = |chunk: &[_]| Command::Apply {
         org: org.clone(),
         changes: chunk.iter().map(removal).collect(),

@@ -6,9 +6,8 @@ use bailiwick_policy::command::{Field, UserRow};
 use bailiwick_policy::ids::{ExternalId, UserGroupId, UserId};
 use bailiwick_policy::limits::CODE_CHARS_MAX;
 use bailiwick_policy::name::{Name, abbreviate, fold};
-use bailiwick_policy::object::{Designation, Profile, User, UserType};
+use bailiwick_policy::object::{Delta, Designation, Profile, User, UserType};
 use bailiwick_policy::place::{Bounds, Place};
-use bailiwick_policy::stored::Delta;
 use sha2::{Digest, Sha256};
 
 use super::status::{self, Status, StatusChange};

@@ -7,10 +7,11 @@ use bailiwick_policy::directory::Link;
 use bailiwick_policy::ids::{ExternalId, ObjectId, OrgCode, UserGroupId, UserId};
 use bailiwick_policy::model::temporary_places::{TemporaryPlace, permanent, stored_places};
 use bailiwick_policy::name::fold;
-use bailiwick_policy::object::{SetGrant, User};
+use bailiwick_policy::object::{
+    Attachment, AttachmentKind, AttachmentValue, Object, SetGrant, User,
+};
 use bailiwick_policy::place::Place;
 use bailiwick_policy::report::list::{Item, List};
-use bailiwick_policy::stored::{Attachment, AttachmentKind, AttachmentValue, Stored};
 
 use crate::backend::{CallError, Reader};
 use crate::import::converting::rows::users::UserImport;
@@ -26,7 +27,7 @@ pub(super) struct Existing {
     pub service_accounts: HashSet<UserId>,
     pub group_links: HashMap<UserGroupId, Link>,
     pub group_sets: HashMap<UserGroupId, Vec<SetGrant>>,
-    attachments: HashMap<UserId, Vec<(AttachmentKind, Stored)>>,
+    attachments: HashMap<UserId, Vec<(AttachmentKind, Object)>>,
 }
 
 impl Existing {
@@ -57,7 +58,7 @@ impl Existing {
         self.users.get(&row.row.id).map(|user| &**user)
     }
 
-    pub fn attachment(&self, user: &UserId, kind: AttachmentKind) -> Option<&Stored> {
+    pub fn attachment(&self, user: &UserId, kind: AttachmentKind) -> Option<&Object> {
         self.attachments.get(user)?.iter().find(|(it, _)| *it == kind).map(|(_, object)| object)
     }
 

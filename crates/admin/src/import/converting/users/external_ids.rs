@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use bailiwick_policy::command::Field;
 use bailiwick_policy::ids::{ExternalId, ObjectId, OrgCode};
 use bailiwick_policy::name::abbreviate;
-use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, AttachmentValue};
+use bailiwick_policy::object::{AttachmentEdit, AttachmentKind, AttachmentValue};
 
 use super::{Existing, Findings};
 use crate::import::converting::rows::users::UserImport;

@@ -8,10 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use bailiwick_policy::ids::{Tick, UserGroupId};
 use bailiwick_policy::model::memberships::{PlacedMembership, PlacedMemberships};
 use bailiwick_policy::model::temporary_places::has_time_left;
-use bailiwick_policy::object::User;
+use bailiwick_policy::object::{AttachmentKind, Grants, Object, User};
 use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::plan::union_of_periods as union;
-use bailiwick_policy::stored::{AttachmentKind, Grants, Stored};
 
 use super::Existing;
 use super::stores::Stores;
@@ -121,7 +120,7 @@ pub(super) fn stored_placed<'a>(
     existing: &'a Existing,
 ) -> impl Iterator<Item = &'a PlacedMembership> + use<'a> {
     let stored = existing.attachment(&user.id, AttachmentKind::PlacedMemberships);
-    let all = match stored.map(Stored::attached_grants) {
+    let all = match stored.map(Object::attached_grants) {
         Some(Grants::PlacedMemberships(_, all)) => Some(all),
         _other => None,
     };

@@ -10,10 +10,9 @@ use bailiwick_policy::decide::selection::Asked;
 use bailiwick_policy::ids::{ObjectId, Tick, UserId};
 use bailiwick_policy::model::memberships::{PlaceMembers, Placement};
 use bailiwick_policy::mutation::Mutation;
-use bailiwick_policy::object::User;
+use bailiwick_policy::object::{Object, User};
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::state::State;
-use bailiwick_policy::stored::Stored;
 use bailiwick_testkit::random::SeededRng;
 use futures::executor::block_on;
 
@@ -104,7 +103,7 @@ impl Chain {
         let mut state = self.0.cluster().state.clone();
         for person in self.suspended() {
             let user = self.user(person).unwrap();
-            state.put(&Stored::User(User { active: true, ..user }.into()));
+            state.put(&Object::User(User { active: true, ..user }.into()));
         }
 
         let users = Vec::from_iter((0..PEOPLE).filter_map(|it| Some((it, self.user(it)?))));

@@ -2,8 +2,8 @@
 
 use bailiwick_policy::model::access_rule::AccessRule;
 use bailiwick_policy::mutation::Mutation;
+use bailiwick_policy::object::{Delta, Object};
 use bailiwick_policy::outcome::Outcome;
-use bailiwick_policy::stored::{Delta, Stored};
 
 use super::chain::{RULE, assert_amounts, chain, day, limit, printed, wait};
 use crate::exit::Exit;
@@ -99,7 +99,7 @@ fn a_change_of_the_stored_rules_neither_lifts_a_limit_nor_changes_a_derived_rule
         let mut after = AccessRule::clone(&before);
         edit(&mut after);
 
-        let changes = vec![Delta { before: Some(Stored::Rule(before)), after: Some(after.into()) }];
+        let changes = vec![Delta { before: Some(Object::Rule(before)), after: Some(after.into()) }];
         let outcome =
             fake.run(Mutation::Apply { org: "acme".parse().unwrap(), changes }.into_command());
         matches!(outcome, Outcome::Committed { .. })

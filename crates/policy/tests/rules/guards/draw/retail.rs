@@ -9,8 +9,8 @@ use bailiwick_policy::command::{Command, Field, PutMode, StoreRow, UserRow, Verb
 use bailiwick_policy::model::access_rule::{Amendment, RuleCommand, RuleEdit, RuleTerms};
 use bailiwick_policy::model::local_limits::{LimitCommand, LocalLimit};
 use bailiwick_policy::model::memberships::PlacedMembership;
+use bailiwick_policy::object::{AttachmentEdit, AttachmentValue};
 use bailiwick_policy::place::Bounds;
-use bailiwick_policy::stored::{AttachmentEdit, AttachmentValue};
 
 use super::{Draw, Sent};
 use crate::histories::{PLACES, STORES, at, pick, verb};

@@ -10,8 +10,8 @@ use bailiwick_policy::ids::{
 use bailiwick_policy::limits::{KEY_MS_MAX, KEY_MS_MIN};
 use bailiwick_policy::name::Name;
 use bailiwick_policy::object;
+use bailiwick_policy::object::{AttachmentKind, AttachmentValue};
 use bailiwick_policy::report::list::{Item, List};
-use bailiwick_policy::stored::{AttachmentKind, AttachmentValue};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -7,9 +7,10 @@ use bailiwick_policy::command::Command;
 use bailiwick_policy::credential::CertificateName;
 use bailiwick_policy::ids::{ApplicationId, CredentialId, ObjectId, OrgCode, Tick, UserId};
 use bailiwick_policy::name::Name;
-use bailiwick_policy::object::{CredentialKind, Secret};
+use bailiwick_policy::object::{
+    AttachmentEdit, AttachmentKind, AttachmentValue, CredentialKind, Secret,
+};
 use bailiwick_policy::report::list::{Item, List};
-use bailiwick_policy::stored::{AttachmentEdit, AttachmentKind, AttachmentValue};
 use bailiwick_policy::version::ClusterVersion;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

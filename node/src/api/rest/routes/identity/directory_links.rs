@@ -6,7 +6,7 @@ use bailiwick_admin::directories::{DirectoryRef, NewLink};
 use bailiwick_admin::results::directories::DirectoryLink;
 use bailiwick_policy::ids::{ExternalId, ObjectId, UserGroupId, UserId};
 use bailiwick_policy::limits::{ATTACHMENT_EDITS_MAX, USER_NAME_CHARS_MAX};
-use bailiwick_policy::stored::{AttachmentKind, AttachmentValue};
+use bailiwick_policy::object::{AttachmentKind, AttachmentValue};
 use schemars::JsonSchema;
 use serde::Deserialize;
 

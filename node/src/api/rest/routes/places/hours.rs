@@ -5,8 +5,8 @@ use bailiwick_policy::condition::Date;
 use bailiwick_policy::limits::HOURS_WINDOWS_MAX;
 use bailiwick_policy::model::hours::{Hours, HoursCommand, Opening};
 use bailiwick_policy::mutation::Mutation;
+use bailiwick_policy::object::Object;
 use bailiwick_policy::place::Place;
-use bailiwick_policy::stored::Stored;
 use bailiwick_rpc::api::HoursFilter;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -64,8 +64,8 @@ impl HoursPath {
     }
 }
 
-fn view(object: Stored) -> Option<HoursRecord> {
-    let Stored::Hours(hours) = object else { return None };
+fn view(object: Object) -> Option<HoursRecord> {
+    let Object::Hours(hours) = object else { return None };
     Some(hours.as_ref().into())
 }
 

@@ -8,9 +8,8 @@ use bailiwick_admin::results::object::format_degrees;
 use bailiwick_policy::command::{Command, GroupRef, PutMode, StoreRow};
 use bailiwick_policy::ids::{ConceptCode, GroupId, ObjectId, OrgCode, StoreCode, ZoneCode};
 use bailiwick_policy::name::Name;
-use bailiwick_policy::object::StoreDetails;
+use bailiwick_policy::object::{AttachmentKind, AttachmentValue, StoreDetails};
 use bailiwick_policy::report::list::{GroupFilter, Item, List};
-use bailiwick_policy::stored::{AttachmentKind, AttachmentValue};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

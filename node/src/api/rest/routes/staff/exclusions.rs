@@ -3,7 +3,7 @@
 use bailiwick_admin::results::exclusions::ExclusionList;
 use bailiwick_policy::exclusion::Exclusion;
 use bailiwick_policy::ids::{ExclusionId, ObjectId, OrgCode, RoleId, SetId, UserGroupId};
-use bailiwick_policy::stored::AttachmentEdit;
+use bailiwick_policy::object::AttachmentEdit;
 use bailiwick_rpc::api::AttachmentsRequest;
 use schemars::JsonSchema;
 use serde::Deserialize;

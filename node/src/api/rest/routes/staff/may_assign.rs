@@ -4,7 +4,7 @@ use bailiwick_policy::command::Verb;
 use bailiwick_policy::ids::{ObjectId, UserGroupId};
 use bailiwick_policy::model::memberships::EditMayAssign;
 use bailiwick_policy::mutation::Mutation;
-use bailiwick_policy::stored::{AttachmentKind, AttachmentValue};
+use bailiwick_policy::object::{AttachmentKind, AttachmentValue};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -8,10 +8,9 @@ use bailiwick_policy::group_sets::AssignGroupSets;
 use bailiwick_policy::ids::{ControlId, ObjectId, OrgCode, UserGroupId};
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::name::Name;
-use bailiwick_policy::object::ControlGrant;
+use bailiwick_policy::object::{AttachmentKind, AttachmentValue, ControlGrant};
 use bailiwick_policy::place::Place;
 use bailiwick_policy::report::list::{Item, List};
-use bailiwick_policy::stored::{AttachmentKind, AttachmentValue};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -3,9 +3,10 @@
 use bailiwick_policy::command::{Field, PutMode};
 use bailiwick_policy::ids::{ObjectId, OrgCode, Tick, UserGroupId};
 use bailiwick_policy::model::memberships::{PlacedMembership, PlacedMemberships};
-use bailiwick_policy::object::{Membership, Meta, User};
+use bailiwick_policy::object::{
+    Attachment, AttachmentKind, AttachmentValue, Delta, Membership, Meta, Object, User,
+};
 use bailiwick_policy::place::Bounds;
-use bailiwick_policy::stored::{Attachment, AttachmentKind, AttachmentValue, Delta, Stored};
 
 use super::super::memberships::{from_now, stored_placed};
 use super::{JobReader, Position, UserImport, sorted};
@@ -35,8 +36,8 @@ pub(super) fn of_person(
         (!temporary.is_empty()).then_some(AttachmentValue::TemporaryPlaces(temporary)),
     ));
     if before.as_ref() != Some(&after) {
-        let before = before.map(|user| Stored::User(user.into()));
-        changes.push(Delta { before, after: Some(Stored::User(after.clone().into())) });
+        let before = before.map(|user| Object::User(user.into()));
+        changes.push(Delta { before, after: Some(Object::User(after.clone().into())) });
     }
     changes.extend(attachment(
         AttachmentKind::PlacedMemberships,
@@ -109,7 +110,7 @@ fn attachment_change(
     reader: &JobReader<'_>,
 ) -> Option<Delta> {
     let before = reader.existing.attachment(&user.id, kind);
-    if before.and_then(Stored::attachment).map(|it| &it.value) == value.as_ref() {
+    if before.and_then(Object::attachment).map(|it| &it.value) == value.as_ref() {
         return None;
     }
 

@@ -2,14 +2,14 @@
 //! has a cluster version.
 //!
 //! An older node would drop what it does not know, and compute another history hash. Whoever adds
-//! something here must therefore make [`min_version`](super::Stored::min_version) return the new
+//! something here must therefore make [`min_version`](super::Object::min_version) return the new
 //! version for the objects that use it, and list the types that it contains.
 
 use crate::{
     access, access_rule, action_table, audit_retention, command, condition, directory, effects,
     erasure, exclusion, follower, hours, intent, issuer, local_limits, memberships, object,
     outcome, people, permission, place, platform, proposal, provider_session, review, schedule,
-    sign_in, stored, temporary_places,
+    sign_in, temporary_places,
 };
 
 macro_rules! structs {
@@ -86,7 +86,7 @@ structs! {
     outcome::Rejection { code, message, examples, count }
     outcome::AuditRow { revision, at, org, actor, actor_label, request_id, job, reason, command,
         changes }
-    stored::Delta { before, after }
+    object::Delta { before, after }
 }
 enums! {
     access::Class { Data, Config }
@@ -114,7 +114,7 @@ enums! {
 
 // Cluster version 2.
 structs! {
-    stored::Attachment { org, target, value, meta }
+    object::Attachment { org, target, value, meta }
     action_table::Condition { of, property, equals }
     directory::Directory { places }
     directory::Link { directory, user_name, external_id, name_derived, deactivated, suspended,
@@ -123,7 +123,7 @@ structs! {
     issuer::SignIn { client_id, scopes }
     sign_in::SignInRecord { issuer, iss, client_id, issued_at, since }
     temporary_places::TemporaryPlace { place, source, bounds }
-    stored::Record { org, value, meta }
+    object::Record { org, value, meta }
     schedule::Schedule { id, due, time_zone, command, credential, user, reason, approved, status,
         failure }
     schedule::Failure { code, message }
@@ -133,7 +133,7 @@ structs! {
         decision, note }
     review::RightKey { kind, id }
     review::Decision { verdict, by, at, revision, comment }
-    stored::ErasureMarker { org, pseudonym, meta }
+    object::ErasureMarker { org, pseudonym, meta }
     effects::Step { tick, requests_floor, audit, writes, recorded, forget, forget_upto, erasure }
     effects::AuditHeader { org, actor, actor_label, request_id, job, reason, command }
     command::Idempotency { key, request }
@@ -141,7 +141,7 @@ structs! {
     effects::Position { id, follows, version }
 }
 enums! {
-    stored::AttachmentValue { ExternalId(_), ServiceAccount, ActionTable(_), SearchRight,
+    object::AttachmentValue { ExternalId(_), ServiceAccount, ActionTable(_), SearchRight,
         Directory(_), Link(_), IssuerOptions(_), SignIn(_), PermissionSets(_), Labels(_),
         TemporaryPlaces(_), Author(_), Intent(_), ProviderSessions(_), Exclusions(_), Modules(_),
         Follower(_), PlacedMemberships(_), MayAssign(_), FollowerKey(_), Limits(_) }
@@ -149,7 +149,7 @@ enums! {
     action_table::Scalar { Bool(_), Integer(_), Text(_) }
     issuer::EmailVerification { Required, Vouched, Assumed }
     temporary_places::PlaceSource { Set(_), UserGroup(_), Role(_) }
-    stored::RecordValue { Schedule(_), Review(_), ReviewedUser(_) }
+    object::RecordValue { Schedule(_), Review(_), ReviewedUser(_) }
     schedule::ScheduleStatus { Pending, Done, Failed, Cancelled }
     review::ReviewStatus { Open, Closed, Deleting }
     review::RightKind { PermissionSet, UserGroup, Role, UserType }

@@ -23,12 +23,11 @@ use crate::labels::{LabelEdits, Labels};
 use crate::local_limits::LocalLimits;
 use crate::memberships::PlacedMemberships;
 use crate::modules::CustomModules;
-use crate::object::{Meta, SetGrant};
+use crate::object::{Meta, RecordId, SetGrant};
 use crate::permission::Actions;
 use crate::place::Bounds;
 use crate::provider_session::ProviderSessions;
 use crate::sign_in::SignInRecord;
-use crate::stored::RecordId;
 use crate::temporary_places::TemporaryPlace;
 use crate::version::ClusterVersion;
 
