@@ -31,12 +31,9 @@ pub mod authority;
 pub mod catalogue;
 pub mod evaluate;
 pub mod index;
-#[doc(hidden)]
 pub mod names;
-#[doc(hidden)]
 pub mod reason;
 pub mod recent_uses;
-#[doc(hidden)]
 pub mod selection;
 mod view;
 

@@ -396,7 +396,6 @@ impl<'a> Selected<'a> {
     }
 
     /// The requests of the alternatives whose tests hold. A permit of any one would be sufficient.
-    #[doc(hidden)]
     pub fn sufficient(&self) -> Vec<Request<'a>> {
         let Some(action) = self.target.action() else { return Vec::new() };
         let facts = self.facts();

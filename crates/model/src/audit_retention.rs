@@ -42,13 +42,11 @@ impl Retention {
 
 impl State {
     /// The retention of the audit log.
-    #[doc(hidden)]
     pub fn retention(&self) -> Retention {
         self.audit_retention.as_ref().map(|stored| stored.value).unwrap_or_default()
     }
 
     /// The oldest revision whose audit log entry has not been pruned.
-    #[doc(hidden)]
     pub fn oldest_retained(&self) -> Revision {
         self.retention().floor.map_or(Revision(1), |floor| floor.revision)
     }

@@ -19,7 +19,6 @@ pub use parts::*;
 mod parts;
 
 /// The author of the changes that [`Actor::System`] makes.
-#[doc(hidden)]
 pub const CLUSTER_LABEL: &str = "the cluster";
 
 /// Who sends a command. What the actor may do isn't stored here: `plan` reads it from the state

@@ -50,7 +50,6 @@ pub struct Erased {
 
 impl Erasure {
     /// Returns `None` unless the user exists or was removed.
-    #[doc(hidden)]
     pub fn new(org: &OrgState, user: &UserId, pseudonym: UserId) -> Option<Self> {
         let (_, revision) = known_users(org).find(|(id, _)| *id == user.as_str())?;
         let mut of_revision = known_users(org).filter(|(_, at)| *at == revision);
@@ -74,7 +73,6 @@ impl Erasure {
         self.rewritten = full.blanked_beyond(&plain, org).collect();
     }
 
-    #[doc(hidden)]
     pub fn marker(&self, meta: Meta) -> Object {
         let (org, pseudonym) = (self.org.clone(), self.pseudonym.clone());
         Object::Erasure(Arc::new(ErasureMarker { org, pseudonym, meta }))
@@ -98,7 +96,6 @@ fn known_users(org: &OrgState) -> impl Iterator<Item = (&str, Revision)> {
 
 impl OrgState {
     /// Whether an ID belonged to an object that was removed, or to a user who was erased.
-    #[doc(hidden)]
     pub fn is_retired(&self, id: &ObjectId) -> bool {
         let is_erased = |user| self.retired.contains_key(&self.org.erased_id(user));
         !self.retired.is_empty()
@@ -110,7 +107,6 @@ impl OrgState {
 impl Org {
     /// The text under which an erased user's ID stays retired. It is a salted hash, because the ID
     /// may name the user. It is stored, so it must never change.
-    #[doc(hidden)]
     pub fn erased_id(&self, user: &UserId) -> Arc<str> {
         let hash = Sha256::digest(format!("{} {} {user}", self.org, self.meta.created_at.0));
         let number = hash.iter().take(16).fold(0, |all, byte| all << 8 | u128::from(*byte));
@@ -120,7 +116,6 @@ impl Org {
 
 impl State {
     /// The names on a user's invitations that another author has as a label too.
-    #[doc(hidden)]
     pub(crate) fn shared_labels(&self, org: &OrgCode, user: &UserId) -> BTreeSet<Name> {
         let holder = ObjectId::User(org.clone(), user.clone());
         let is_shared = |label: &Name| {
@@ -147,7 +142,6 @@ impl State {
 
     /// Redacts every object and outcome of the user's organisation. Returns `None` and changes
     /// nothing if the user is not found.
-    #[doc(hidden)]
     pub fn erase(&mut self, erasure: &Erasure) -> Option<Erased> {
         let org = self.orgs.get(&erasure.org)?;
         let redactor =

@@ -2,9 +2,7 @@
 
 pub mod credential;
 pub mod directory;
-#[doc(hidden)]
 pub mod follower;
 pub mod issuer;
-#[doc(hidden)]
 pub mod provider_session;
 pub mod sign_in;

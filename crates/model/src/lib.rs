@@ -10,9 +10,7 @@
 
 mod actions;
 mod apis;
-#[doc(hidden)]
 pub mod audit_retention;
-#[doc(hidden)]
 pub mod codec;
 pub mod command;
 pub mod effects;
@@ -21,15 +19,12 @@ mod identity;
 pub mod ids;
 pub mod limits;
 pub mod moment;
-#[doc(hidden)]
 pub mod mutation;
 pub mod name;
-#[doc(hidden)]
 pub mod not_found;
 pub mod object;
 pub mod outcome;
 mod places;
-#[doc(hidden)]
 pub mod relations;
 pub mod report;
 pub mod request;
@@ -38,24 +33,15 @@ pub mod state;
 pub mod version;
 mod workflow;
 
-#[doc(hidden)]
 pub use actions::{
-    access_rule, action_resource, action_table_lint, alternatives, ceiling, condition,
-    entity_action, hours, local_limits, rule_lint,
+    access_rule, action_resource, action_table, action_table_lint, alternatives, ceiling,
+    condition, entity_action, held_rules, hours, local_limits, rule_lint,
 };
-pub use actions::{action_table, held_rules};
 pub use apis::{access, cell, path, platform, scopes};
-pub use identity::{credential, directory, issuer, sign_in};
-#[doc(hidden)]
-pub use identity::{follower, provider_session};
-#[doc(hidden)]
-pub use places::place_set;
-pub use places::{labels, place, reach, selector, tree};
+pub use identity::{credential, directory, follower, issuer, provider_session, sign_in};
+pub use places::{labels, place, place_set, reach, selector, tree};
 pub use staff::{
-    admin_module, bundles, group_sets, people, permission, reassignment, temporary_places,
+    admin_module, bundles, exclusion, group_sets, memberships, modules, people, permission,
+    reassignment, right, temporary_places,
 };
-#[doc(hidden)]
-pub use staff::{exclusion, memberships, modules, right};
-#[doc(hidden)]
-pub use workflow::intent;
-pub use workflow::{proposal, review, schedule};
+pub use workflow::{intent, proposal, review, schedule};

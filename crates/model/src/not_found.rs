@@ -6,12 +6,10 @@ use crate::name::abbreviate;
 use crate::outcome::{Rejection, RejectionCode};
 use crate::place::Place;
 
-#[doc(hidden)]
 pub fn org(org: &OrgCode) -> Rejection {
     Rejection::new(RejectionCode::OrgUnknown, format!("organisation `{org}` not found"))
 }
 
-#[doc(hidden)]
 pub fn place(place: &Place) -> Rejection {
     match place {
         Place::Org => Rejection::new(RejectionCode::OrgUnknown, "organisation not found"),
@@ -25,12 +23,10 @@ pub fn place(place: &Place) -> Rejection {
     }
 }
 
-#[doc(hidden)]
 pub fn store(code: &StoreCode) -> Rejection {
     Rejection::new(RejectionCode::StoreUnknown, format!("store `{code}` not found"))
 }
 
-#[doc(hidden)]
 pub fn stores(codes: &[&StoreCode]) -> Rejection {
     match codes {
         [one] => store(one),
@@ -42,17 +38,14 @@ pub fn stores(codes: &[&StoreCode]) -> Rejection {
     }
 }
 
-#[doc(hidden)]
 pub fn till(store: &StoreCode, code: &TillCode) -> Rejection {
     Rejection::new(RejectionCode::TillUnknown, format!("till `{store}/{code}` not found"))
 }
 
-#[doc(hidden)]
 pub fn user(user: &UserId) -> Rejection {
     Rejection::new(RejectionCode::UserUnknown, format!("user `{user}` not found"))
 }
 
-#[doc(hidden)]
 pub fn users(ids: &[&UserId]) -> Rejection {
     match ids {
         [one] => user(one),
@@ -63,47 +56,38 @@ pub fn users(ids: &[&UserId]) -> Rejection {
     }
 }
 
-#[doc(hidden)]
 pub fn user_group(group: &str) -> Rejection {
     Rejection::new(RejectionCode::UserGroupUnknown, format!("user group `{group}` not found"))
 }
 
-#[doc(hidden)]
 pub fn control(control: &str) -> Rejection {
     Rejection::new(RejectionCode::ControlUnknown, format!("access control `{control}` not found"))
 }
 
-#[doc(hidden)]
 pub fn set(id: &SetId) -> Rejection {
     Rejection::new(RejectionCode::SetUnknown, format!("permission set `{id}` not found"))
 }
 
-#[doc(hidden)]
 pub fn role(text: &str) -> Rejection {
     Rejection::new(RejectionCode::RoleUnknown, format!("role `{}` not found", abbreviate(text)))
 }
 
-#[doc(hidden)]
 pub fn application(id: &ApplicationId) -> Rejection {
     Rejection::new(RejectionCode::ApplicationUnknown, format!("application `{id}` not found"))
 }
 
-#[doc(hidden)]
 pub fn directory(id: &ApplicationId) -> Rejection {
     Rejection::new(RejectionCode::DirectoryUnknown, format!("directory `{id}` not found"))
 }
 
-#[doc(hidden)]
 pub fn credential(id: &CredentialId) -> Rejection {
     Rejection::new(RejectionCode::CredentialUnknown, format!("credential `{id}` not found"))
 }
 
-#[doc(hidden)]
 pub fn issuer(id: &IssuerId) -> Rejection {
     Rejection::new(RejectionCode::IssuerUnknown, format!("issuer `{id}` not found"))
 }
 
-#[doc(hidden)]
 pub fn proposal(id: RequestId) -> Rejection {
     let message = format!(
         "proposal `{id}` not found: it may have been approved, declined or withdrawn, or have \
@@ -112,7 +96,6 @@ pub fn proposal(id: RequestId) -> Rejection {
     Rejection::new(RejectionCode::ProposalUnknown, message)
 }
 
-#[doc(hidden)]
 pub fn attachment_target(target: &ObjectId) -> Rejection {
     match target {
         ObjectId::User(_, id) => user(id),
@@ -126,12 +109,10 @@ pub fn attachment_target(target: &ObjectId) -> Rejection {
     }
 }
 
-#[doc(hidden)]
 pub fn review(id: &ReviewId) -> Rejection {
     Rejection::new(RejectionCode::ReviewUnknown, format!("review `{id}` not found"))
 }
 
-#[doc(hidden)]
 pub fn rule(id: &RuleId) -> Rejection {
     Rejection::new(RejectionCode::RuleUnknown, format!("rule `{id}` not found"))
 }

@@ -246,7 +246,6 @@ impl Delta {
 
     /// Whether this changes at most the name and the description of a scope, an entity, a bundle or
     /// a user group, and so leaves the access of all its holders as it was.
-    #[doc(hidden)]
     pub fn is_relabelling(&self) -> bool {
         let (Some(before), Some(after)) = (&self.before, &self.after) else { return false };
         match (before, after) {

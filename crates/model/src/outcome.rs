@@ -12,7 +12,6 @@ use crate::limits::{EXAMPLES_MAX, OUTCOME_BYTES_MAX};
 use crate::object::Delta;
 
 /// Declares an enum whose variants have stable identifiers.
-#[doc(hidden)]
 #[macro_export]
 macro_rules! codes {
     ($(#[$doc:meta])* $name:ident { $($(#[$vdoc:meta])* $variant:ident = $text:literal,)* }) => {
@@ -281,7 +280,6 @@ codes! {
 /// The code of a rejection. It is stored and sent as a string.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(from = "Arc<str>", into = "Arc<str>")]
-#[doc(hidden)]
 pub enum Code {
     Known(RejectionCode),
     /// A code from outside planning, or from a newer leader.

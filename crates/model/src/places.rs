@@ -2,7 +2,6 @@
 
 pub mod labels;
 pub mod place;
-#[doc(hidden)]
 pub mod place_set;
 pub mod reach;
 pub mod selector;

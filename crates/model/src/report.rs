@@ -1,7 +1,6 @@
 //! The queries and results of reports, as they are sent to clients. Nothing here computes a report.
 
 pub mod abilities;
-#[doc(hidden)]
 pub mod actions;
 pub mod audit;
 pub mod directories;
@@ -11,7 +10,6 @@ pub mod fleet;
 pub mod history;
 pub mod holders;
 pub mod impact;
-#[doc(hidden)]
 pub mod limit;
 pub mod lint;
 pub mod list;
@@ -25,5 +23,4 @@ pub mod usage;
 pub mod what_can;
 pub mod whoami;
 pub mod wording;
-#[doc(hidden)]
 pub mod zone_groups;

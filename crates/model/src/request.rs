@@ -76,7 +76,6 @@ pub enum Ask<'a> {
     },
     /// Whether a user holds a rule at the place. It ignores the rule's tests and exceptions, which
     /// `Target` applies, so [`Ask::parse`] never returns it.
-    #[doc(hidden)]
     Rule { rule: &'a str },
 }
 

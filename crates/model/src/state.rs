@@ -27,11 +27,9 @@ use crate::outcome::Recorded;
 use crate::place::Place;
 use crate::schedule::ScheduleId;
 use crate::version::ClusterVersion;
-#[doc(hidden)]
 pub use attachments::external_id_of;
 pub use attachments::{Attachments, Linked};
 pub use names::*;
-#[doc(hidden)]
 pub use put::bounds_of;
 pub use records::Records;
 
@@ -47,7 +45,6 @@ mod records;
 mod requests;
 mod rules;
 
-#[doc(hidden)]
 pub use rules::{Rules, RulesById};
 
 /// The whole policy at one revision, and the data that replication needs.
@@ -88,7 +85,6 @@ pub struct State {
     /// Number of rows in that chain.
     pub audit_rows: u64,
     /// Read by [`State::retention`].
-    #[doc(hidden)]
     pub audit_retention: Option<Arc<AuditRetention>>,
     /// The platform's catalogue.
     pub platform: Arc<Platform>,
@@ -181,17 +177,14 @@ pub struct OrgState {
     pub settings: Option<Arc<Settings>>,
     /// Changes that wait for a second person, the oldest first.
     pub proposals: OrdMap<RequestId, Arc<Proposal>>,
-    #[doc(hidden)]
     pub rules: Rules,
     /// Opening hours by place and date. Weekly hours have no date.
-    #[doc(hidden)]
     pub hours: OrdMap<(Place, Option<Date>), Arc<Hours>>,
     /// Additional data about the other objects.
     pub attachments: Attachments,
     /// Workflow data, such as scheduled changes.
     pub records: Records,
     /// Set only in a follower's copy.
-    #[doc(hidden)]
     pub extent: Option<Arc<Extent>>,
     /// Derived: names of bundles and e-mail addresses of users, by their lookup keys.
     pub names: OrdSet<NameEntry>,
@@ -437,14 +430,12 @@ impl State {
     /// commands without their results. Planning must then produce the objects and rejection codes
     /// of [`RULES`](crate::version::RULES), or a node could lose an acknowledged change. Every
     /// later rule therefore tests this. Messages and warnings may change.
-    #[doc(hidden)]
     pub fn replays_version_1(&self) -> bool {
         self.cluster_version == ClusterVersion::V1
     }
 
     /// Whether an organisation's stores need a default access group (AG-26). They do not while it
     /// has no access groups of its own, allocates none, and has no endpoint that one could grant.
-    #[doc(hidden)]
     pub fn expects_default_group(&self, org: &OrgState) -> bool {
         self.replays_version_1()
             || !org.resource_endpoints.is_empty()
@@ -533,7 +524,6 @@ impl State {
 }
 
 /// The old and the new values in which two maps differ. The parts that they share cost nothing.
-#[doc(hidden)]
 pub fn differing<'a, K: Ord, V: PartialEq>(
     old: &'a OrdMap<K, V>,
     new: &'a OrdMap<K, V>,

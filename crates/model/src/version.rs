@@ -32,7 +32,6 @@ impl ClusterVersion {
     pub const V5: Self = Self(5);
 
     /// Rejects a change that needs a newer version than this one, which is the cluster's.
-    #[doc(hidden)]
     pub fn require(self, needed: Self) -> Result<(), Rejection> {
         if needed <= self {
             return Ok(());

@@ -1,6 +1,5 @@
 //! Work that waits for a person or for a time: proposals, schedules and reviews.
 
-#[doc(hidden)]
 pub mod intent;
 pub mod proposal;
 pub mod review;

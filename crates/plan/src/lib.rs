@@ -52,18 +52,14 @@ use bailiwick_model::state::{OrgState, State};
 pub use bailiwick_model::version::RULES;
 use bailiwick_model::{codec, not_found};
 
-#[doc(hidden)]
 pub use access::groups::unallocated;
 pub use access::routes::is_instance;
-#[doc(hidden)]
 pub use collections::rebased;
 use draft::Draft;
 pub use events::ClusterEvent;
 pub use rows::{RowFault, endpoint_id, faults};
-#[doc(hidden)]
 pub use staff::periods::union as union_of_periods;
 pub use workflow::deferred::{Forecast, forecast, targets};
-#[doc(hidden)]
 pub use workflow::proposals::could_decide;
 pub use workflow::requests::can_be_requested;
 pub use workflow::undo::{inverse, inverse_changes, is_undoable, undoes};
@@ -116,7 +112,6 @@ pub fn plan_submission(
 
 /// Like [`plan`], but a proposal or a schedule yields what its change would do to this state. Also
 /// returns whether the command defers its change in that way.
-#[doc(hidden)]
 pub fn plan_outcome(
     state: &State,
     envelope: &Envelope,

@@ -13,14 +13,11 @@ pub use bailiwick_report as report;
 // Shorter paths for the modules that other crates use most.
 pub use decide::index;
 pub use model::{
-    access, action_table, command, credential, directory, effects, erasure, group_sets, ids,
-    issuer, labels, moment, name, object, outcome, path, people, permission, place, platform,
-    proposal, reach, review, schedule, scopes, sign_in, state, temporary_places, tree, version,
-};
-#[doc(hidden)]
-pub use model::{
-    action_resource, audit_retention, codec, condition, exclusion, follower, intent, modules,
-    mutation, provider_session, reassignment,
+    access, action_resource, action_table, audit_retention, codec, command, condition, credential,
+    directory, effects, erasure, exclusion, follower, group_sets, ids, intent, issuer, labels,
+    modules, moment, mutation, name, object, outcome, path, people, permission, place, platform,
+    proposal, provider_session, reach, reassignment, review, schedule, scopes, sign_in, state,
+    temporary_places, tree, version,
 };
 pub use plan::execute;
 pub use report::{

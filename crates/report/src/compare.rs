@@ -95,7 +95,6 @@ pub fn compare(first: &WhatCan, second: &WhatCan) -> Comparison {
 
 /// Like [`compare`], and also compares the rules among each subject's actions. The rows of action
 /// tables are compared by their scopes.
-#[doc(hidden)]
 pub fn compare_with_rules(
     [first, second]: [&WhatCan; 2],
     [first_actions, second_actions]: [&[ActionRight]; 2],

@@ -21,9 +21,7 @@ mod remedy;
 mod rule;
 mod way;
 
-#[doc(hidden)]
 pub use action::explain_selected;
-#[doc(hidden)]
 pub use remedy::{as_request, without_approval};
 
 /// Explains the answer to a request.

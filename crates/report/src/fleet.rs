@@ -20,28 +20,23 @@ pub use self::old_copy::{OldCopy, access_in_copy};
 use super::projection::{Projector, Selection};
 
 /// How long before its expiry a follower's certificate needs attention.
-#[doc(hidden)]
 pub const CERTIFICATE_NOTICE_MS: u64 = 14 * 24 * 3_600_000;
 /// The error above which a follower's clock needs attention.
-#[doc(hidden)]
 pub const CLOCK_NOTICE_MS: u64 = 60_000;
 /// How long after a recorded contact a follower can have got a lease. A node holds a poll for a
 /// while, and a contact that is read from disk is rounded down to the minute.
 const CONTACT_ERROR_MS: u64 = 90_000;
 
 /// The last contact of each follower.
-#[doc(hidden)]
 pub type Contacts = BTreeMap<CredentialId, Contact>;
 
 /// The followers whose keys are valid.
-#[doc(hidden)]
 pub fn rows(state: &State, org: &OrgState, contacts: &Contacts, now: Tick) -> Vec<FollowerRow> {
     let fleet = Fleet::new(state, org, contacts, now);
     state.followers(org).map(|(id, settings)| fleet.row(id, settings)).collect()
 }
 
 /// The followers of some contacts that are deciding, but cannot be reached.
-#[doc(hidden)]
 pub fn offline_rows(
     state: &State,
     org: &OrgState,
@@ -56,7 +51,6 @@ pub fn offline_rows(
 }
 
 /// The revoked followers that may still decide, or hold an erased user.
-#[doc(hidden)]
 pub fn revoked_rows(
     state: &State,
     org: &OrgState,
@@ -76,7 +70,6 @@ pub fn revoked_rows(
 /// Removes the users and the credentials that a viewer does not see, and everything that identifies
 /// a follower which decides for none of their places. Such a follower stays, because whether a change
 /// has arrived must not depend on who asks.
-#[doc(hidden)]
 pub fn hide_names(rows: &mut [FollowerRow], viewer: &Viewer, state: &State, org: &OrgState) {
     let code = &org.org.org;
     if viewer.reads_all(state, code.as_str()) {
@@ -108,7 +101,6 @@ pub fn hide_names(rows: &mut [FollowerRow], viewer: &Viewer, state: &State, org:
 }
 
 /// Those of some followers whose copies or settings differ between two states.
-#[doc(hidden)]
 pub fn affected<'a>(
     before: &State,
     after: &State,

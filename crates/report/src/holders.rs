@@ -6,9 +6,7 @@
 //! also checks the places that the user's assignments name.
 
 mod affected;
-#[doc(hidden)]
 pub mod filter;
-#[doc(hidden)]
 pub mod period;
 mod relevance;
 mod requested;
@@ -33,9 +31,7 @@ use self::sources::Describer;
 use self::users::{UserSearch, candidates_after};
 use super::who_can::{PageOf, PermittedSubject, SubjectKind, SubjectlessRequest, who_can};
 
-#[doc(hidden)]
 pub use self::requested::RequestedAccess;
-#[doc(hidden)]
 pub use self::users::candidate_users;
 
 /// A page ends early once its rows name this many places, so that it fits into one message.

@@ -2,14 +2,11 @@
 //! subject can do, the impact of a change, and likely mistakes.
 
 pub mod abilities;
-#[doc(hidden)]
 pub mod actions;
 pub mod assumed;
 pub mod attachments;
 pub mod audit;
-#[doc(hidden)]
 pub mod built_ins;
-#[doc(hidden)]
 pub mod cancel;
 pub mod compare;
 pub mod directories;
@@ -25,11 +22,9 @@ pub mod lint;
 pub mod list;
 mod managers;
 pub mod matrix;
-#[doc(hidden)]
 pub mod names;
 pub mod overview;
 pub mod preview;
-#[doc(hidden)]
 pub mod projection;
 pub mod relations;
 pub mod reviews;
@@ -43,6 +38,5 @@ pub mod usage;
 pub mod what_can;
 pub mod who_can;
 pub mod whoami;
-#[doc(hidden)]
 pub mod zone_groups;
 pub use bailiwick_model::report::limit;

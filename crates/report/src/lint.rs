@@ -416,7 +416,6 @@ pub fn all(state: &State, of: &OrgState) -> Vec<Finding> {
 }
 
 /// Like [`all`], without the findings about unused built-in objects.
-#[doc(hidden)]
 pub fn all_without(state: &State, of: &OrgState, unused: &UnusedBuiltIns) -> Vec<Finding> {
     let mut found = catalogue_and_places(of);
     found.extend(groups(of, unused));

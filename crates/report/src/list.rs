@@ -133,7 +133,6 @@ pub fn list(state: &State, viewer: &Viewer, query: &ListQuery) -> Window {
 }
 
 /// Like [`list`], without unused built-in objects.
-#[doc(hidden)]
 pub fn list_without(
     state: &State,
     viewer: &Viewer,

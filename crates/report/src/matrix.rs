@@ -115,7 +115,6 @@ pub fn matrix(
 }
 
 /// Like [`matrix`], without the unused built-in objects that no filter asks for.
-#[doc(hidden)]
 pub fn matrix_without(
     org: &OrgCode,
     query: &MatrixQuery,

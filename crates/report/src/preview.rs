@@ -152,7 +152,6 @@ pub fn preview(
 }
 
 /// Previews pending work for a reader of `state`.
-#[doc(hidden)]
 pub fn of_forecast(state: &State, reader: &Viewer, forecast: Forecast) -> Preview {
     let Plan { changes, warnings, after, .. } = match forecast.plan {
         Ok(plan) => plan,

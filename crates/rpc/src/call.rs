@@ -23,7 +23,6 @@ pub const CALL_SERVICE: &str = "call";
 ///
 /// `bailiwick-reads` implements the reads under `policy`. The node implements those under `node`.
 /// Of those, `check` and `explain` are sent to the [`Check`](crate::services::Check) service.
-#[doc(hidden)]
 #[macro_export]
 macro_rules! with_calls {
     ($callback:ident) => {
@@ -130,7 +129,6 @@ macro_rules! declare {
         )*)*
 
         /// The names of all reads.
-        #[doc(hidden)]
         pub const NAMES: &[&str] = &[$($($name,)*)*];
     };
 }

@@ -113,7 +113,6 @@ impl Authority {
 
     /// A new CA for followers' listeners. No node, client or follower trusts it, so a stolen
     /// certificate cannot stand in for a node's, whatever hosts it names.
-    #[doc(hidden)]
     pub fn create_for_followers() -> Result<Self, CertError> {
         Self::create(FOLLOWERS)
     }
@@ -207,7 +206,6 @@ impl Authority {
     }
 
     /// Issues a certificate for a follower's listener, which cannot authenticate a client.
-    #[doc(hidden)]
     pub fn issue_follower(&self, hosts: &[String]) -> Result<Issued, CertError> {
         if self.cluster != FOLLOWERS {
             return Err(CertError::Authority(format!(
@@ -280,7 +278,6 @@ impl Authority {
 
 /// The temporary name of a certificate or key that is being written. An interrupted first issue
 /// can leave a key whose certificate has only this name.
-#[doc(hidden)]
 pub fn staged_path(path: &Path) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
     name.push(".new");

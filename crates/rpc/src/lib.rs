@@ -16,7 +16,6 @@ pub mod client_certificate;
 pub mod identity;
 mod peer_names;
 pub mod renewal;
-#[doc(hidden)]
 pub mod signed;
 pub mod tls;
 pub mod token;
@@ -26,7 +25,6 @@ pub mod auth_log;
 pub mod compatibility;
 pub mod connect;
 pub mod net;
-#[doc(hidden)]
 pub mod open_files;
 pub mod pool;
 pub mod preface;

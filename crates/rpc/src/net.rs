@@ -50,7 +50,6 @@ const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(1);
 pub struct Tcp;
 
 /// Like [`Tcp`], without keep-alive probes. The protocol above it must time out idle connections.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug)]
 pub struct QuietTcp;
 

@@ -127,7 +127,6 @@ impl NodeTls {
     }
 
     /// Signs a message with the certificate that identifies this node to its peers.
-    #[doc(hidden)]
     pub fn sign(&self, message: Vec<u8>) -> Result<Signed, TlsError> {
         Signed::new(message, &self.in_use.load().peers)
     }

@@ -111,7 +111,6 @@ pub struct AuditEntry {
 }
 
 impl AuditEntry {
-    #[doc(hidden)]
     pub fn of(row: &AuditRow, state: &State) -> Self {
         Self::from_row(row, state)
     }
@@ -172,7 +171,6 @@ pub struct Proposed {
 }
 
 impl Proposed {
-    #[doc(hidden)]
     pub fn of(row: &AuditRow, state: &State) -> Option<Self> {
         Self::settled_by(row, state)
     }

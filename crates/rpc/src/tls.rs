@@ -264,7 +264,6 @@ impl CallerTls {
     }
 
     /// Gives new connections the certificates of `other`.
-    #[doc(hidden)]
     pub fn replace_with(&self, other: &Self) {
         self.replace(other.server_config());
     }

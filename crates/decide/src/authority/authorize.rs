@@ -33,7 +33,6 @@ const ADMIN: &str = "an admin of the place, or an owner";
 
 /// Checks that the actor may submit the mutation, before it is planned. Returns the label to which
 /// the change is attributed: `user:ID`, `directory:ID`, or the label of another credential.
-#[doc(hidden)]
 pub fn authorize(state: &State, submission: Submission<'_>) -> Result<Arc<str>, Rejection> {
     let Submission { actor, mutation, .. } = submission;
     let Operation { name, sender, .. } = mutation.operation();
@@ -182,7 +181,6 @@ pub(crate) fn may_schedule(rights: &AdminRights<'_>, mutation: &Mutation) -> boo
 
 /// Whether a user could submit a mutation of this kind for some zone, concept, store or user, not
 /// necessarily those that it names.
-#[doc(hidden)]
 pub fn may_somewhere(rights: &AdminRights<'_>, mutation: &Mutation) -> bool {
     match requirements(rights.org, mutation) {
         Requirements::Holds(all) => all.iter().all(|need| match need.at {
@@ -436,7 +434,6 @@ impl Authorizer<'_> {
 /// Checks the changes of a plan, whatever the command. Users can't grant what they don't hold
 /// (UM-4), nor move places or take access away where they have no right to. `after` is the state
 /// after the plan.
-#[doc(hidden)]
 pub fn check_plan(
     state: &State,
     after: &State,
@@ -475,7 +472,6 @@ pub fn check_plan(
 /// Checks that a plan does not take away the actor's last administrative right, for example by
 /// suspending or removing them. Another person must make such a change. An owner who gives up
 /// ownership must leave another one who can sign in (UM-6).
-#[doc(hidden)]
 pub fn check_self_lockout(state: &State, after: &State, actor: &Actor) -> Result<(), Rejection> {
     let Some(viewer) = Viewer::of_actor(state, actor) else { return Ok(()) };
     let Some(had) = viewer.admin_rights(state).filter(|rights| rights.administers()) else {

@@ -17,7 +17,6 @@ use bailiwick_model::temporary_places::permanent;
 use super::rights::AdminRights;
 
 /// The directory whose key the actor is, with its organisation and settings.
-#[doc(hidden)]
 pub fn acting_directory<'a>(
     state: &'a State,
     actor: &Actor,

@@ -9,23 +9,16 @@
 mod action_tables;
 mod attachments;
 mod auditors;
-#[doc(hidden)]
 pub mod authorize;
-#[doc(hidden)]
 pub mod delegation;
-#[doc(hidden)]
 pub mod directories;
-#[doc(hidden)]
 pub mod former_staff;
 mod group_sets;
-#[doc(hidden)]
 pub mod out_of_reach;
 mod placed_memberships;
 mod requirements;
-#[doc(hidden)]
 pub mod reviews;
 pub mod rights;
-#[doc(hidden)]
 pub mod rule_view;
 mod rules;
 mod temporary_places;

@@ -25,7 +25,6 @@ const ITEMS_NAMED: usize = 3;
 
 /// The permission sets that a user has directly, at places where the user does not act now or
 /// later.
-#[doc(hidden)]
 pub fn inactive_sets<'a>(
     org: &'a OrgState,
     user: &'a User,
@@ -44,7 +43,6 @@ pub fn inactive_sets<'a>(
 
 /// Returns warnings about controls without effect that the changes assign. If there are many, only
 /// the first ones. They name no user whom the actor doesn't see.
-#[doc(hidden)]
 pub fn warnings(state: &State, changes: &[Delta], actor: &Actor) -> Vec<Arc<str>> {
     let assignments = changes
         .iter()
@@ -93,7 +91,6 @@ fn no_effect_warning(
 
 /// Warns of the assignments that stop applying where users no longer act. Names no user whom the
 /// actor doesn't see. `state` is the state before the changes.
-#[doc(hidden)]
 pub fn warn_of_lost_places(state: &State, changes: &[Delta], actor: &Actor) -> Vec<Arc<str>> {
     let Some(viewer) = Viewer::of_actor(state, actor) else { return Vec::new() };
     let warnings = changes.iter().filter_map(|change| lost_places_warning(state, &viewer, change));

@@ -9,7 +9,6 @@ use super::requirements::Requirements;
 use super::rights::AdminRights;
 
 /// Owners and auditors see every review, and admins those that may overlap their own places.
-#[doc(hidden)]
 pub fn sees_review(rights: &AdminRights<'_>, id: &ReviewId) -> bool {
     rights.org.records.review(id).is_some_and(|(_, review)| {
         let own = || PlaceSet::new(rights.org, &rights.user.more().places);
@@ -18,7 +17,6 @@ pub fn sees_review(rights: &AdminRights<'_>, id: &ReviewId) -> bool {
 }
 
 /// Whether a user's items are visible. Only owners and auditors see those of a removed user.
-#[doc(hidden)]
 pub fn sees_items(rights: &AdminRights<'_>, user: &UserId) -> bool {
     rights.reads_all() || rights.org.users.get(user).is_some_and(|user| rights.manages(user))
 }

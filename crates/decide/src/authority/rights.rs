@@ -23,7 +23,6 @@ pub fn reserved(grants: &[ModuleGrant]) -> Option<&ModuleId> {
 
 /// Returns the first sub-module of a set that a standard user cannot hold. An auditor holds View on
 /// reserved sub-modules, which needs a custom set.
-#[doc(hidden)]
 pub fn reserved_for_admins<'a>(
     state: &'a State,
     org: &'a OrgState,
@@ -57,7 +56,6 @@ fn admits_auditors(state: &State, org: &OrgState, set: &SetId) -> bool {
 }
 
 /// Whether grants include a sub-module of *Administration*.
-#[doc(hidden)]
 pub fn is_administrative(grants: &[ModuleGrant]) -> bool {
     let is_granted = |sub_module: &AdminModule| {
         grants.iter().any(|it| it.module.as_str() == sub_module.module())
@@ -67,7 +65,6 @@ pub fn is_administrative(grants: &[ModuleGrant]) -> bool {
 
 /// Whether a user administers anything, or can come to without a new assignment. Unlike
 /// [`AdminRights::administers`], it includes suspended users and assignments that start later.
-#[doc(hidden)]
 pub fn can_administer(state: &State, org: &OrgState, user: &User) -> bool {
     user.user_type != UserType::Standard
         || org

@@ -297,7 +297,6 @@ pub fn visible(viewer: &Viewer, state: &State, id: &ObjectId) -> bool {
 /// Returns whether a user sees an object. An object at a place needs View on its sub-module there;
 /// a bundle, which has no place, needs View on its sub-module at any place. An admin sees the
 /// places within their own, standard users whose places all lie there, and all bundles.
-#[doc(hidden)]
 pub fn sees(rights: &AdminRights<'_>, id: &ObjectId) -> bool {
     let own_org = &rights.org.org.org;
     if id.org().is_some_and(|org| org != own_org) {
@@ -421,7 +420,6 @@ fn sees_record(rights: &AdminRights<'_>, id: &RecordId) -> bool {
 
 /// Whether a user is the author of a proposal or a schedule, or could make its change. Others may
 /// not know the objects that it is about, unless they read everything, and never act on it.
-#[doc(hidden)]
 pub fn takes_part(rights: &AdminRights<'_>, id: &ObjectId) -> bool {
     let is_author = |user: &Option<UserId>| user.as_ref() == Some(&rights.user.id);
 
@@ -491,7 +489,6 @@ pub fn reduced(state: &State, viewer: &Viewer) -> Option<State> {
 /// The part of a state that a viewer sees, for lists. Kinds of objects that the viewer sees either
 /// completely or not at all are shared or left out as a whole. Stores and users are filtered row by
 /// row. So the cost of a page depends only on what it shows.
-#[doc(hidden)]
 pub struct Visibility<'a> {
     /// The state without the objects that are left out as a whole.
     pub state: Cow<'a, State>,
@@ -669,7 +666,6 @@ fn only_visible<K: Ord + Clone, V: Clone>(
 }
 
 /// Returns whether a user sees the bundles of one kind, both the org's and the catalogue's.
-#[doc(hidden)]
 pub fn sees_bundles(rights: &AdminRights<'_>, kind: AdminModule) -> bool {
     rights.is_admin() || rights.holds_anywhere(kind, Action::View)
 }

@@ -60,7 +60,6 @@ impl<'a> Principal<'a> {
     }
 
     /// Its scopes. Of a user's access controls, only the selected ones count.
-    #[doc(hidden)]
     pub fn scopes(
         self,
         state: &State,
@@ -124,7 +123,6 @@ pub fn named_place(org: &OrgState, text: &str, administers: bool) -> Result<Plac
 
 /// Reads a place that is a store or a till. Its kind is read in any case (UM-16), so that another
 /// spelling can't avoid a check.
-#[doc(hidden)]
 pub fn store_or_till(place: &str) -> Option<Subject<'_>> {
     match place.trim().split_once(':')? {
         (level, id) if level.trim().eq_ignore_ascii_case("store") => Some(Subject::Store(id)),
@@ -152,7 +150,6 @@ pub fn places(state: &State, request: &Request<'_>) -> Vec<Place> {
 
 /// Like [`places`], for an evaluation. A zone or concept with a closed store is replaced with its
 /// open stores, so that a list that is limited to these places leaves out that store.
-#[doc(hidden)]
 pub fn places_of(org: &OrgState, ask: Ask<'_>, outcomes: &Outcomes<'_>) -> Vec<Place> {
     let reach = org.within_extent(outcomes.reach());
     if administers(ask) {
@@ -203,7 +200,6 @@ pub(crate) fn outcomes<'a>(
 
 /// Like [`outcomes`], given the subject's scopes. Those that the request does not need may be left
 /// out.
-#[doc(hidden)]
 pub fn outcomes_with<'a>(
     state: &'a State,
     org: &'a OrgState,

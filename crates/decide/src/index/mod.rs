@@ -16,7 +16,6 @@ use bailiwick_model::access::Levels;
 use bailiwick_model::ids::{StoreCode, Tick};
 
 pub use crate::{decide, decide_batch};
-#[doc(hidden)]
 pub use advance::gate;
 use bucket::Key;
 pub(crate) use check_action::ActionCheck;
@@ -24,7 +23,6 @@ pub(crate) use check_till::Trace;
 use matcher::Match;
 use org::OrgRecord;
 use orgs::Orgs;
-#[doc(hidden)]
 pub use people::Touched;
 use stores::StoreTable;
 use symbols::SymbolTable;
@@ -40,7 +38,6 @@ mod check_till;
 mod evaluator;
 mod holdings;
 mod locales;
-#[doc(hidden)]
 pub mod matcher;
 mod org;
 mod orgs;

@@ -15,13 +15,11 @@ use crate::state::OrgState;
 
 /// Only a custom entity has an action table, and it cannot take the ID of a platform entity, such
 /// as `user`. A type without a custom entity uses the table of the entity with this prefix.
-#[doc(hidden)]
 pub const STAND_IN_PREFIX: &str = "authzen.";
 
 /// The action table of an entity.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[doc(hidden)]
 pub struct Table {
     /// The resource property that names the creator of an instance.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -35,7 +33,6 @@ pub struct Table {
 /// The scopes that an action requires.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[doc(hidden)]
 pub struct Row {
     /// The action's name in requests.
     pub action: Arc<str>,
@@ -143,7 +140,6 @@ impl Condition {
 
 impl OrgState {
     /// The table that applies to the resources of a type.
-    #[doc(hidden)]
     pub fn table_for(&self, kind: &str) -> Option<&Table> {
         let stand_in = || {
             // Most organisations have none, and their checks need not build its ID.
@@ -154,19 +150,16 @@ impl OrgState {
         self.attachments.action_table(&self.org.org, entity)
     }
 
-    #[doc(hidden)]
     pub fn tables(&self) -> impl Iterator<Item = (&EntityId, &Table)> {
         let table = |id| Some((id, self.attachments.action_table(&self.org.org, id)?));
         self.entities.keys().filter_map(table)
     }
 
-    #[doc(hidden)]
     pub fn time_zone(&self, store: &str) -> Option<&str> {
         self.stores.get(store)?.details.as_ref()?.time_zone.as_deref()
     }
 
     /// The time at a store. `None` unless it has a valid time zone.
-    #[doc(hidden)]
     pub fn local_time(&self, store: &str, now: Tick) -> Option<MinuteOfWeek> {
         MinuteOfWeek::in_zone(now, self.time_zone(store)?)
     }

@@ -9,7 +9,6 @@ use crate::state::State;
 
 /// A valid row that is probably a mistake.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[doc(hidden)]
 pub enum RowFlaw<'a> {
     /// A test compares with a text that reads like a person or a property.
     MisleadingValue(Test),
@@ -18,7 +17,6 @@ pub enum RowFlaw<'a> {
 }
 
 impl Row {
-    #[doc(hidden)]
     pub fn flaws(&self) -> Vec<RowFlaw<'_>> {
         let tests = self.when.iter().map(Condition::test).chain(self.require.iter().cloned());
         let misleading = tests
@@ -59,7 +57,6 @@ pub(crate) fn lacking_lower_limit<'a>(tests: &[&'a Test]) -> Vec<&'a Property> {
 
 impl State {
     /// Whether any organisation has a test whose text reads like a person or a property.
-    #[doc(hidden)]
     pub fn has_misleading_tests(&self) -> bool {
         let tables = self.orgs.values().flat_map(|org| org.tables());
         let rows = tables.flat_map(|(_, table)| &table.rows);

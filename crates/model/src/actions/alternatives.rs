@@ -30,7 +30,6 @@ pub struct Definition<'a> {
     pub rules: Option<&'a RulesById>,
 }
 
-#[doc(hidden)]
 impl OrgState {
     /// Every alternative of an action, with the requests to which it applies.
     pub fn alternatives(&self, entity: &str, action: &str) -> Vec<(Origin<'_>, Clause)> {
@@ -147,7 +146,6 @@ impl<'a> Origin<'a> {
     }
 
     /// Like `Display`, but names a derived rule by the rule that has its limit.
-    #[doc(hidden)]
     pub fn name(self, org: &OrgState) -> String {
         match self.rule() {
             Some(rule) => format!("rule `{}`", org.written_id(&rule.id)),
@@ -160,13 +158,11 @@ impl<'a> Origin<'a> {
     }
 
     /// The tests that the alternative requires, apart from a rule's exceptions.
-    #[doc(hidden)]
     pub fn tests(self) -> impl Iterator<Item = &'a Test> {
         let of_row = if let Self::Row(_, row) = self { row.require.as_slice() } else { &[] };
         of_row.iter().chain(self.rule().into_iter().flat_map(|rule| rule.terms.lowered()))
     }
 
-    #[doc(hidden)]
     pub fn exceptions(self) -> &'a [Place] {
         self.rule().map(|rule| rule.terms.except.as_slice()).unwrap_or_default()
     }

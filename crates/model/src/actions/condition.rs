@@ -231,7 +231,6 @@ impl Test {
     }
 
     /// Whether the test selects other currencies than a store's.
-    #[doc(hidden)]
     pub fn excludes_currency(&self, currency: &str) -> bool {
         let Self::OneOf(Property { of: Source::Resource, name }, operands) = self else {
             return false;
@@ -244,7 +243,6 @@ impl Test {
 
     /// Whether the test says which requests its row is for, as `resource.currency = USD` does.
     /// Other tests set a limit, or a requirement on the caller such as `context.mfa = true`.
-    #[doc(hidden)]
     pub fn is_selector(&self) -> bool {
         let (Self::OneOf(property, _) | Self::NotEqual(property, _)) = self else { return false };
         match self.kind() {
@@ -286,7 +284,6 @@ impl Comparison {
     }
 
     /// The comparison that means the same once its two sides are swapped.
-    #[doc(hidden)]
     pub fn mirrored(self) -> Self {
         match self {
             Self::Below => Self::Above,
@@ -324,7 +321,6 @@ impl Value {
     }
 
     /// The value as the name of a subject: text, or an integer in decimal notation.
-    #[doc(hidden)]
     pub fn as_name(&self) -> Option<Cow<'_, str>> {
         match self {
             Self::Text(text) => Some(Cow::Borrowed(text)),

@@ -12,7 +12,6 @@ use crate::state::OrgState;
 
 /// A rule of a user, with its source.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[doc(hidden)]
 pub struct HeldRule<'a> {
     pub rule: &'a Arc<AccessRule>,
     /// `None` for an owner, who needs no membership.
@@ -45,7 +44,6 @@ impl<'a> HeldRule<'a> {
 impl OrgState {
     /// A user's rules, once for each membership that grants them, including those that have expired
     /// or start later.
-    #[doc(hidden)]
     pub fn rules_of<'a>(&'a self, user: &'a User) -> impl Iterator<Item = HeldRule<'a>> {
         let is_owner = user.user_type == UserType::Owner;
         let owned = is_owner.then(|| self.rules.iter().map(HeldRule::of_owner));

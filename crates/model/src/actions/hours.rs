@@ -58,7 +58,6 @@ impl Opening {
     }
 
     /// Describes what is valid in these hours, but probably a mistake.
-    #[doc(hidden)]
     pub fn flaws(&self) -> Vec<String> {
         match self {
             Self::Weekly(windows) => {
@@ -72,7 +71,6 @@ impl Opening {
     }
 
     /// The windows that start on a date to which this entry applies.
-    #[doc(hidden)]
     pub fn windows_on(&self, date: Date) -> impl Iterator<Item = DayWindow> {
         let (weekly, dated): (&[Window], &[DayWindow]) = match self {
             Self::Weekly(windows) => (windows, &[]),
@@ -92,7 +90,6 @@ impl HoursCommand {
     }
 }
 
-#[doc(hidden)]
 impl OrgState {
     /// Whether a store is within its opening hours. `None`, which counts as closed, if it has no
     /// time zone or no hours for the day.
@@ -136,7 +133,6 @@ impl OrgState {
 
 /// Whether a place is open, or `None` if it has no hours for the day. `nearest` finds the place's
 /// entry for a date, or without one its weekly entry.
-#[doc(hidden)]
 pub fn is_open_at<'a>(
     (today, minute): LocalTime,
     nearest: impl Fn(Option<Date>) -> Option<&'a Arc<Hours>>,

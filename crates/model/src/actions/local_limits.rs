@@ -214,7 +214,6 @@ impl LocalLimit {
 
 impl Bounds {
     /// Whether the period has each of the given times. People see and type whole seconds.
-    #[doc(hidden)]
     pub fn has_times(self, given: Self) -> bool {
         let matches = |given: Option<Tick>, own: Option<Tick>| {
             given.is_none() || given.map(moment) == own.map(moment)

@@ -26,7 +26,6 @@ use crate::temporary_places::{has_time_left, lasts_for};
 
 /// A valid rule that is probably a mistake.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[doc(hidden)]
 pub enum RuleFlaw<'a> {
     /// A number has an upper limit, and no lower one.
     LowerLimitMissing(&'a Property),
@@ -48,7 +47,6 @@ pub enum RuleFlaw<'a> {
 }
 
 /// The flaws of a derived rule are those of the rule that has its limit.
-#[doc(hidden)]
 pub fn flaws<'a>(state: &'a State, org: &'a OrgState, rule: &'a AccessRule) -> Vec<RuleFlaw<'a>> {
     if org.derived_from(rule.id.as_str()).is_some() {
         let alternatives = without_exceptions(org, &rule.terms.allow);
@@ -68,7 +66,6 @@ pub fn flaws<'a>(state: &'a State, org: &'a OrgState, rule: &'a AccessRule) -> V
 
 /// Warns of the flaws of changed rules, and of the limits that a changed rule or table makes
 /// ineffective. `changes` are in their written form.
-#[doc(hidden)]
 pub fn warnings(after: &State, changes: &[Delta]) -> Vec<Arc<str>> {
     let mut warnings = Vec::new();
     for ((code, action), changed) in changed_actions(after, changes) {
@@ -92,7 +89,6 @@ pub fn warnings(after: &State, changes: &[Delta]) -> Vec<Arc<str>> {
 }
 
 /// Warns of the limits that become ineffective because their group gets further scopes.
-#[doc(hidden)]
 pub fn warn_of_controls(
     state: &State,
     old: &OrgState,

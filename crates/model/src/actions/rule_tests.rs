@@ -56,7 +56,6 @@ impl<Group> RuleTerms<Group> {
         ))
     }
 
-    #[doc(hidden)]
     pub fn lowered(&self) -> impl Iterator<Item = &Test> {
         self.tests.iter().flat_map(RuleTest::lowered)
     }
@@ -65,7 +64,6 @@ impl<Group> RuleTerms<Group> {
 impl OrgState {
     /// Checks that each property has one type in the rules and rows of an action, and that the
     /// right property of a pair appears in no other test. Both keep the comparison of clauses exact.
-    #[doc(hidden)]
     pub fn check_property_types(&self, action: &RuleAction) -> Result<(), String> {
         let mut alternatives = self.alternatives(&action.entity, &action.action);
         // Rows may disagree with each other, so only what a rule reads is binding.
@@ -90,7 +88,6 @@ impl OrgState {
 
 impl Origin<'_> {
     /// One of the alternative's tests as its author wrote it: a bound of a range gives the range.
-    #[doc(hidden)]
     pub fn as_written(self, test: &Test) -> String {
         let mut written = self.rule().into_iter().flat_map(|rule| &rule.terms.tests);
         let found = written.find(|written| written.lowered().contains(test));

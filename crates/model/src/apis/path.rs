@@ -13,7 +13,6 @@ pub use template::{
     Part, Template, TemplateNote, canonical_segments, covers, example, method_and_parts,
     parts_meet, takes_calls, template, unheard_of,
 };
-#[doc(hidden)]
 pub use template::{TAIL, fill};
 
 /// Returns the value of a query parameter that occurs exactly once, as it is written. Names are

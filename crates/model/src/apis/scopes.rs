@@ -243,7 +243,6 @@ pub struct HeldScope {
 
 /// A scope at the places of its assignment, before the holder's reach limits them.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[doc(hidden)]
 pub struct GrantedScope<'a> {
     pub held: HeldScope,
     /// The place of a placed membership, which limits the assignment instead of the user's own
@@ -296,7 +295,6 @@ pub fn granted_to(state: &State, org: &OrgState, user: &User) -> Vec<HeldScope> 
 
 /// Returns the scopes that a decision evaluates, as if the user had only the selected access
 /// controls.
-#[doc(hidden)]
 pub fn granted_through<'a>(
     state: &State,
     org: &'a OrgState,
@@ -379,7 +377,6 @@ fn unbound(scope: ScopeId, implied_by: Option<ScopeId>) -> HeldScope {
 }
 
 /// Like [`tighter`], but `None` if the periods have no moment in common.
-#[doc(hidden)]
 pub fn overlap(a: Bounds, b: Bounds) -> Option<Bounds> {
     let both = tighter(a, b);
     both.not_before.zip(both.not_after).is_none_or(|(from, end)| from < end).then_some(both)

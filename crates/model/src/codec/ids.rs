@@ -45,7 +45,6 @@ pub enum IdKind {
 }
 
 impl ObjectId {
-    #[doc(hidden)]
     pub fn classify(&self) -> IdKind {
         let Self::Retired(org, text) = self else { return IdKind::Object };
         if &**text == AUDIT_RETENTION && org == reserved_org() {
@@ -61,7 +60,6 @@ impl ObjectId {
     }
 
     /// The target, if this is the ID of an attachment, or else the ID itself.
-    #[doc(hidden)]
     pub fn subject(self) -> Self {
         if let IdKind::Attachment(_, target) = self.classify() { target } else { self }
     }
@@ -155,7 +153,6 @@ impl AuditRetention {
 
 impl Tombstone {
     /// The ID is all of `what`, except for the value of an object that has one.
-    #[doc(hidden)]
     pub fn id(&self) -> ObjectId {
         let has_value = |key: &str| {
             key.starts_with(ATTACHMENT) || key.starts_with(RECORD) || key == AUDIT_RETENTION

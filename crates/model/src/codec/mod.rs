@@ -27,5 +27,4 @@ pub use ids::IdKind;
 pub(crate) use ids::tombstone_id;
 pub use lists::{decode_selector, encode_selector};
 pub use objects::{Fields, decode_tombstone};
-#[doc(hidden)]
 pub use unknown_fields::deserialize_noting_unknown;

@@ -27,13 +27,11 @@ impl Proposal {
     }
 
     /// The changes that the command would have made when it was proposed, if they are stored.
-    #[doc(hidden)]
     pub fn patch(&self) -> Option<Vec<Delta>> {
         self.unwrapped().map(|(_, patch)| patch.to_vec())
     }
 
     /// Stores a patch with the command.
-    #[doc(hidden)]
     pub fn with_patch(self, mut changes: Vec<Delta>) -> Self {
         let plain = Object::Proposal(Arc::new(self.clone()));
         changes.insert(0, Delta { before: None, after: Some(plain) });

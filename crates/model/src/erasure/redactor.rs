@@ -212,7 +212,6 @@ impl Redactor {
         }
     }
 
-    #[doc(hidden)]
     pub fn changes(&self, changes: &mut [Delta]) {
         for Delta { before, after } in changes {
             before.iter_mut().chain(after).for_each(|object| self.object(object));

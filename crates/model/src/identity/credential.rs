@@ -8,7 +8,6 @@ pub use certificate_name::{CertificateName, InvalidCertificateName};
 
 /// Who holds a credential.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[doc(hidden)]
 pub enum Principal {
     /// A platform operator: everything, in every organisation.
     Operator,

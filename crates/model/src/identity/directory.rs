@@ -121,14 +121,12 @@ impl Link {
     }
 
     /// Whether two links differ at most in the local suspension.
-    #[doc(hidden)]
     pub fn has_same_attributes(&self, other: &Self) -> bool {
         *self == Self { suspended: self.suspended, ..other.clone() }
     }
 }
 
 impl DirectoryUser {
-    #[doc(hidden)]
     pub fn of(user: &User, link: &Link) -> Self {
         Self::from_linked(user, link)
     }
@@ -148,7 +146,6 @@ impl DirectoryUser {
     }
 
     /// The user's name: the display name, else the first and last names, else the user name.
-    #[doc(hidden)]
     pub fn name(&self) -> Result<Name, BadName> {
         if let Some(name) = &self.display_name {
             return Ok(name.clone());

@@ -17,7 +17,6 @@ use crate::state::{OrgState, State};
 const OFFLINE_SECONDS_DEFAULT: u64 = 72 * 60 * 60;
 
 /// The start of the warning that a revocation ends a whole follower. Warnings have no codes.
-#[doc(hidden)]
 pub const REVOKES_FOLLOWER: &str = "this revokes follower";
 
 /// The settings of a follower, which are attached to its credential. The JSON form is stored.
@@ -52,10 +51,8 @@ pub struct FollowerKey {
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Extent {
     pub place: Place,
-    #[doc(hidden)]
     pub has_emails: bool,
     /// The names that several subjects share, of whom the copy may have only one.
-    #[doc(hidden)]
     pub ambiguous_names: BTreeSet<Arc<str>>,
     /// The certificates by which the cluster identifies callers. A copy that lacks such a credential
     /// must not take its caller for someone else.
@@ -129,7 +126,6 @@ fn create_key(org: &OrgCode, id: CredentialId, secret: Secret) -> Command {
 
 impl State {
     /// The credential of the follower to which a key belongs. Either may be invalid.
-    #[doc(hidden)]
     pub fn follower_of<'a>(&'a self, key: &'a Credential) -> Option<&'a Credential> {
         let attachments = &self.orgs.get(key.kind.org()?)?.attachments;
         match attachments.follower_key(&key.id) {
@@ -139,7 +135,6 @@ impl State {
     }
 
     /// Whether a credential is a follower's key that was retired, or has ended with its follower.
-    #[doc(hidden)]
     pub fn is_retired_key(&self, key: &Credential) -> bool {
         let org = key.kind.org().and_then(|org| self.orgs.get(org));
         let record = org.and_then(|org| org.attachments.follower_key(&key.id));
@@ -147,7 +142,6 @@ impl State {
     }
 
     /// The valid keys of a follower, oldest first.
-    #[doc(hidden)]
     pub fn follower_keys(&self, org: &OrgState, follower: &CredentialId) -> Vec<CredentialId> {
         let ids = std::iter::once(follower).chain(org.attachments.added_keys(follower));
         let mut keys = Vec::from_iter(ids.filter_map(|id| self.credential_in_force(id)));
@@ -157,13 +151,11 @@ impl State {
         keys.into_iter().map(|key| key.id.clone()).collect()
     }
 
-    #[doc(hidden)]
     pub fn credential_in_force(&self, id: &CredentialId) -> Option<&Arc<Credential>> {
         self.credentials.get(id).filter(|it| !it.revoked && it.bounds.hold(self.clock))
     }
 
     /// An organisation's followers whose credentials are valid, ordered by ID.
-    #[doc(hidden)]
     pub fn followers<'a>(
         &'a self,
         org: &'a OrgState,
@@ -172,7 +164,6 @@ impl State {
     }
 }
 
-#[doc(hidden)]
 impl OrgState {
     /// The revision of the last erasure, or zero.
     pub fn last_erasure(&self) -> Revision {
@@ -185,7 +176,6 @@ impl OrgState {
     }
 
     /// Whether this is a copy that cannot tell whether a name means one of its subjects.
-    #[doc(hidden)]
     pub fn may_lack_name(&self, name: &str, is_known: bool) -> bool {
         self.extent.as_ref().is_some_and(|extent| {
             (!is_known && !extent.has_emails && fold(name).contains('@'))
@@ -194,7 +184,6 @@ impl OrgState {
     }
 
     /// Limits a reach to the place of a copy, which does not know what is closed elsewhere.
-    #[doc(hidden)]
     pub fn within_extent(&self, reach: Reach) -> Reach {
         match &self.extent {
             Some(extent) => reach.and(self, &Reach::of_places(std::slice::from_ref(&extent.place))),

@@ -48,7 +48,6 @@ impl KeySource {
 }
 
 impl Issuer {
-    #[doc(hidden)]
     pub fn names_users_by_id(&self) -> bool {
         matches!(&self.subject, TokenSubject::User(claim) if !is_email_claim(claim))
     }

@@ -14,7 +14,6 @@ use crate::state::State;
 pub const NODE_ACTOR_PREFIX: &str = "sso-node-";
 /// Precedes a node's ID in the actor under which it creates an operator credential. As for a
 /// [`SignInCommand`], no credential may have that ID.
-#[doc(hidden)]
 pub const RESCUE_ACTOR_PREFIX: &str = "rescue-node-";
 
 const START: &str = "sso login";
@@ -81,13 +80,11 @@ impl SignInCommand {
 }
 
 /// Whether a node could submit a change under this ID.
-#[doc(hidden)]
 pub fn has_node_prefix(id: &CredentialId) -> bool {
     id.as_str().starts_with(NODE_ACTOR_PREFIX) || rescuing_node(id).is_some()
 }
 
 /// The ID of the node that acts under this ID when it restores an operator's access.
-#[doc(hidden)]
 pub fn rescuing_node(id: &CredentialId) -> Option<u64> {
     id.as_str().strip_prefix(RESCUE_ACTOR_PREFIX)?.parse().ok()
 }
@@ -98,7 +95,6 @@ pub fn is_sign_in_entry(row: &AuditRow) -> bool {
 }
 
 /// The credential that a sign-in command changed. The audit log attributes the entry to it.
-#[doc(hidden)]
 pub fn changed_credential(changes: &[Delta]) -> Option<CredentialId> {
     match changes.first()?.id()?.subject() {
         ObjectId::Credential(id) => Some(id),

@@ -52,7 +52,6 @@ entry_kinds! {
 
 impl AuditRow {
     /// `None` for an entry that is described by its changes alone.
-    #[doc(hidden)]
     pub fn kind(&self) -> Option<EntryKind> {
         EntryKind::from_name(&self.command)
     }

@@ -16,7 +16,6 @@ use crate::state::{OrgState, SET, State};
 
 impl State {
     /// The urgency of a mutation on this state. A revocation is urgent even if it needs approval.
-    #[doc(hidden)]
     pub fn urgency(&self, mutation: &Mutation) -> Urgency {
         match of_mutation(self, &self.effective_mutation(mutation)) {
             Urgent => Urgent,
@@ -26,7 +25,6 @@ impl State {
 
     /// Whether a mutation takes access away, or gives it in an emergency, and so must not wait for
     /// previews. A sign-in is urgent only on a full disk.
-    #[doc(hidden)]
     pub fn is_revocation(&self, mutation: &Mutation) -> bool {
         if let Mutation::SignIn { request, .. } = mutation {
             return matches!(request, SignInCommand::End { .. });

@@ -44,7 +44,6 @@ impl Reach {
 
     /// What limits the grants of a user: the place of the placed membership that they come from, or
     /// otherwise the user's own places (UM-2).
-    #[doc(hidden)]
     pub fn of_member(user: &User, member_at: Option<&Place>) -> Self {
         match member_at {
             Some(place) => Self::of_places(std::slice::from_ref(place)),

@@ -3,9 +3,7 @@
 //!
 //! `parse` reads the text, and `pattern` compares one value.
 
-#[doc(hidden)]
 pub mod parse;
-#[doc(hidden)]
 pub mod pattern;
 
 use std::fmt;
@@ -21,23 +19,20 @@ use crate::selector::pattern::Pattern;
 #[derive(Clone, Debug)]
 pub struct Selector {
     text: Arc<str>,
-    #[doc(hidden)]
     pub terms: Vec<Term>,
 }
 
 /// Why a selector is invalid, with the remedy.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct SelectorError(#[doc(hidden)] pub String);
+pub struct SelectorError(pub String);
 
 #[derive(Clone, Debug)]
-#[doc(hidden)]
 pub struct Term<C = Condition> {
     pub is_negated: bool,
     pub condition: C,
 }
 
 #[derive(Clone, Debug)]
-#[doc(hidden)]
 pub enum Condition {
     /// Text that the code or the name contains.
     Text(String),
@@ -50,7 +45,6 @@ pub enum Condition {
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[doc(hidden)]
 pub enum Field {
     Code,
     /// The store's code, also in a list of tills.

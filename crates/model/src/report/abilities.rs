@@ -100,7 +100,6 @@ impl Abilities {
     }
 
     /// Whether the viewer may see a sub-module's objects at any place.
-    #[doc(hidden)]
     pub fn views(&self, module: AdminModule) -> bool {
         !self.refused.contains(module.module())
     }

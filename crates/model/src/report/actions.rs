@@ -64,7 +64,6 @@ pub struct ActionMatrix {
 }
 
 impl ActionMatrix {
-    #[doc(hidden)]
     pub fn new(
         actions: Vec<(EntityId, Arc<str>)>,
         groups: Vec<GroupActions>,
@@ -85,7 +84,6 @@ pub struct GroupActions {
 }
 
 impl GroupActions {
-    #[doc(hidden)]
     pub fn new(id: String, name: String, rights: Vec<ActionRight>) -> Self {
         Self { id, name, rights }
     }
@@ -98,7 +96,6 @@ impl GroupActions {
 
 impl ActionRight {
     /// Returns a permanent right that names neither a rule nor a row.
-    #[doc(hidden)]
     pub fn new(
         entity: EntityId,
         action: Arc<str>,

@@ -33,7 +33,6 @@ pub fn who(state: &State, actor: &Actor, label: &Arc<str>) -> Who {
     }
 }
 
-#[doc(hidden)]
 pub fn holder(kind: &CredentialKind) -> Option<(&OrgCode, &UserId)> {
     match kind {
         CredentialKind::User { org, user } | CredentialKind::Invitation { org, user } => {

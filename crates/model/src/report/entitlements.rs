@@ -39,19 +39,16 @@ const ASSIGN: &str = "may-assign ";
 
 impl What {
     /// Returns whether this is an action of an action table or a rule.
-    #[doc(hidden)]
     pub fn is_action(&self) -> bool {
         matches!(self, Self::Node(name) if name.starts_with(ACTION))
     }
 
     /// The right to assign a user group without holding its rights (UM-46).
-    #[doc(hidden)]
     pub fn assign(group: &UserGroupId) -> Self {
         Self::Node(format!("{ASSIGN}user-group:{group}").into())
     }
 
     /// Returns whether this is about managing users, and so decides no request.
-    #[doc(hidden)]
     pub fn manages_users(&self) -> bool {
         *self == Self::StandardUsers || matches!(self, Self::Node(name) if name.starts_with(ASSIGN))
     }
@@ -120,13 +117,11 @@ impl Entitlement {
     }
 
     /// The entitlement to an action, for display. The text names it and its conditions.
-    #[doc(hidden)]
     pub fn action(text: &str, is_own: bool, place: Place) -> Self {
         let own = if is_own { Obligations::OWN_ONLY } else { Obligations::empty() };
         Self::new(What::Node(format!("{ACTION}{text}").into()), place, own)
     }
 
-    #[doc(hidden)]
     pub fn new(what: What, place: Place, obligations: Obligations) -> Self {
         Self { what, place, obligations, by_instance: false, open: false }
     }
@@ -142,7 +137,6 @@ impl Entitlement {
 }
 
 /// Returns whether what is held at one place also holds at another, with no stricter obligations.
-#[doc(hidden)]
 pub fn covers(
     org: &OrgState,
     (outer, of_outer): (&Place, Obligations),
@@ -158,7 +152,6 @@ pub fn covers(
 }
 
 /// Returns the obligations that remain for a request that names its place.
-#[doc(hidden)]
 pub fn at_named_place(obligations: Obligations) -> Obligations {
     obligations - Obligations::PLACES
 }

@@ -1,6 +1,5 @@
 //! The explanation of a decision.
 
-#[doc(hidden)]
 pub mod prose;
 
 use std::sync::Arc;

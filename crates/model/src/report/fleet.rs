@@ -4,7 +4,6 @@ mod processes;
 
 use serde::{Deserialize, Serialize};
 
-#[doc(hidden)]
 pub use self::processes::Processes;
 use crate::follower::Follower;
 use crate::ids::{CredentialId, Revision, Tick, UserId};
@@ -32,7 +31,6 @@ pub struct Contact {
     pub is_wiped: bool,
     /// The credential of the key that it used.
     pub key: Option<CredentialId>,
-    #[doc(hidden)]
     pub processes: Processes,
 }
 
@@ -113,20 +111,17 @@ impl FollowerStatus {
 }
 
 impl Contact {
-    #[doc(hidden)]
     pub fn is_current(&self, now: Tick) -> bool {
         let age_ms = self.confirmed_at.map(|at| now.0.saturating_sub(at.0));
         self.problem.is_none() && age_ms.is_some_and(|age| age <= FOLLOWER_OFFLINE_MS_MIN)
     }
 
     /// When a clone last polled, if it can still be deciding by that copy.
-    #[doc(hidden)]
     pub fn clone_seen_at(&self, offline_ms: u64, now: Tick) -> Option<Tick> {
         self.processes.last_overlap().filter(|at| now.0 < at.0.saturating_add(offline_ms))
     }
 }
 
-#[doc(hidden)]
 impl FollowerRow {
     pub fn new(id: CredentialId, settings: Follower, status: FollowerStatus) -> Self {
         Self {
@@ -176,7 +171,6 @@ pub struct CopyUser {
 }
 
 impl CopyUser {
-    #[doc(hidden)]
     pub fn new(
         id: UserId,
         name: String,

@@ -95,7 +95,6 @@ pub struct Cause {
 }
 
 impl Cause {
-    #[doc(hidden)]
     pub fn new(
         revision: Revision,
         at: Tick,
@@ -109,7 +108,6 @@ impl Cause {
 
 impl Tenure {
     /// Compares IDs, because a new name does not interrupt a tenure.
-    #[doc(hidden)]
     pub fn is_same_grant(&self, other: &Self) -> bool {
         let [own, others] =
             [self, other].map(|it| it.through.iter().map(|source| (&source.kind, &source.id)));

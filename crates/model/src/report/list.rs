@@ -379,7 +379,6 @@ impl Item {
     }
 
     /// Returns whether a case-folded word is the beginning of one of the row's kinds.
-    #[doc(hidden)]
     pub fn is_of_kind(&self, word: &str) -> bool {
         let made = |by_platform: bool| {
             if by_platform { "predefined standard" } else { "custom" }.to_owned()

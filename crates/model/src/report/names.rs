@@ -26,7 +26,6 @@ impl NameKind {
 }
 
 /// The error for a name that has several meanings, each of which is `KIND:ID`.
-#[doc(hidden)]
 pub fn describe_ambiguity(name: &str, meanings: &[String]) -> String {
     format!("`{name}` is ambiguous: write `{}`", meanings.join("` or `"))
 }

@@ -49,14 +49,12 @@ pub struct Recipient {
 }
 
 impl Recipient {
-    #[doc(hidden)]
     pub fn new(user: UserId, name: String, email: String) -> Self {
         Self { user, name, email }
     }
 }
 
 impl Notice {
-    #[doc(hidden)]
     pub fn new(id: String, kind: NoticeKind, summary: String, details: Vec<String>) -> Self {
         Self { id, kind, org: None, recipient: None, summary, details }
     }

@@ -1,6 +1,5 @@
 //! An access review: its summary, its progress and its items.
 
-#[doc(hidden)]
 pub mod usage;
 
 use std::fmt;
@@ -113,7 +112,6 @@ impl Progress {
     }
 
     /// The progress of one user's rights.
-    #[doc(hidden)]
     pub fn from_rights(rights: &[ReviewedRight]) -> Self {
         let count = |verdict| rights.iter().filter(|it| it.verdict() == verdict).count() as u64;
         Self {
@@ -125,12 +123,10 @@ impl Progress {
     }
 
     /// The progress of one user without decisions.
-    #[doc(hidden)]
     pub fn undecided(rights: usize) -> Self {
         Self { users: 1, undecided: rights as u64, ..Self::default() }
     }
 
-    #[doc(hidden)]
     pub fn add(&mut self, other: Self) {
         self.users += other.users;
         self.confirmed += other.confirmed;
@@ -233,7 +229,6 @@ impl FromStr for ItemStatus {
     }
 }
 
-#[doc(hidden)]
 pub fn is_named(key: &RightKey, item: &ReviewItem) -> bool {
     let right = &item.right;
     key.kind == right.key.kind && (key.id == right.key.id || key.id == right.name)

@@ -53,7 +53,6 @@ pub enum Used {
 }
 
 /// The number of kinds of grants.
-#[doc(hidden)]
 pub const KINDS: u8 = 20;
 
 impl Used {

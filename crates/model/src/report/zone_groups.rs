@@ -16,7 +16,6 @@ pub struct ZoneGroups {
 }
 
 impl ZoneGroups {
-    #[doc(hidden)]
     pub fn new(groups: Vec<GroupColumn>, zones: Vec<ZoneRow>) -> Self {
         Self { groups, zones }
     }
@@ -33,7 +32,6 @@ pub struct GroupColumn {
 }
 
 impl GroupColumn {
-    #[doc(hidden)]
     pub fn new(id: Option<GroupId>, name: String, stores: u64) -> Self {
         Self { id, name, stores }
     }
@@ -53,7 +51,6 @@ pub struct ZoneRow {
 }
 
 impl ZoneRow {
-    #[doc(hidden)]
     pub fn new(code: Option<ZoneCode>, name: String, depth: usize, stores: Vec<u64>) -> Self {
         Self { code, name, depth, stores }
     }

@@ -86,7 +86,6 @@ impl Exclusion {
     }
 
     /// Whether an object is one of the members.
-    #[doc(hidden)]
     pub fn names(&self, object: &ObjectId) -> bool {
         match object {
             ObjectId::Set(_, id) => self.permission_sets.contains(id),
@@ -96,7 +95,6 @@ impl Exclusion {
         }
     }
 
-    #[doc(hidden)]
     pub fn without(&self, member: &ObjectId) -> Self {
         let mut rest = self.clone();
         match member {
@@ -109,7 +107,6 @@ impl Exclusion {
     }
 
     /// Users and applications, among which are all that hold two members.
-    #[doc(hidden)]
     pub fn possible_violators(&self, org: &OrgState) -> BTreeSet<ObjectId> {
         let code = &org.org.org;
         let of_sets = self.permission_sets.iter().map(|set| org.set_holders(set));
@@ -284,7 +281,6 @@ impl OrgState {
 
     /// The places and the period of each permission set, access control and rule of a user group.
     /// No places mean the whole organisation.
-    #[doc(hidden)]
     pub fn places_granted_by(
         &self,
         group: &UserGroupId,
@@ -307,7 +303,6 @@ impl OrgState {
     }
 
     /// Everyone who violates one of some exclusions.
-    #[doc(hidden)]
     pub fn violations(&self, all: &Exclusions, now: Tick) -> Vec<(ObjectId, Conflict)> {
         let subjects: BTreeSet<ObjectId> =
             all.values().flat_map(|exclusion| exclusion.possible_violators(self)).collect();

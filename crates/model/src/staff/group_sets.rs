@@ -52,7 +52,6 @@ impl<'a> EffectiveSet<'a> {
     }
 
     /// Like [`Self::inherited`], for a membership of either kind.
-    #[doc(hidden)]
     pub fn through(membership: EffectiveMembership<'a>, grant: &'a SetGrant) -> Option<Self> {
         let bounds = overlap(grant.bounds, membership.bounds)?;
         Some(Self { grant, group: Some(membership.group), member_at: membership.place, bounds })

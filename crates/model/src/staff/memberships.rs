@@ -82,7 +82,6 @@ impl EffectiveMembership<'_> {
 
 impl OrgState {
     /// A user's memberships, ordinary ones first, including those that have expired or start later.
-    #[doc(hidden)]
     pub fn memberships_of<'a>(
         &'a self,
         user: &'a User,
@@ -101,7 +100,6 @@ impl OrgState {
     }
 
     /// The users with a membership of either kind. `group_users` has only the ordinary members.
-    #[doc(hidden)]
     pub fn members_of(&self, group: &UserGroupId) -> OrdSet<UserId> {
         let mut members = self.group_users.get(group).cloned().unwrap_or_default();
         members.extend(self.attachments.placed_members(group).cloned());

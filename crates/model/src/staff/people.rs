@@ -295,7 +295,6 @@ pub struct Override {
 
 impl Override {
     /// The duration that ends break-glass access. Like a start, that needs no approval.
-    #[doc(hidden)]
     pub const ENDING_MS: u64 = 1;
 }
 

@@ -11,7 +11,6 @@ use crate::place::Place;
 /// Proposals and schedules store the JSON form.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
-#[doc(hidden)]
 pub enum Reassignment {
     /// Moves users to another place, with the permission sets that they have there.
     Move { users: Vec<UserId>, from: Place, to: Place },
@@ -25,7 +24,6 @@ pub enum Reassignment {
 /// The kinds of bundle that a user can hold.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[doc(hidden)]
 pub enum Transferable {
     PermissionSet,
     UserGroup,

@@ -21,7 +21,6 @@ use crate::state::{OrgState, State};
 /// The warning that a permission set lies outside its user's own places, which a [`Widening`] would
 /// remedy. Warnings have no codes on the wire, so clients of every release recognise this one by
 /// its two fixed parts, which must never change.
-#[doc(hidden)]
 pub struct OutsideOwnPlaces<'a> {
     pub user: &'a UserId,
     pub places: String,
@@ -218,7 +217,6 @@ pub fn settled(
 impl State {
     /// The state at a later time, if nothing changes until then. Only the users among `subjects`
     /// have the temporary places of that time.
-    #[doc(hidden)]
     pub fn projected(&self, clock: Tick, subjects: impl IntoIterator<Item = ObjectId>) -> Self {
         let mut later = Self { clock, ..self.clone() };
         for subject in subjects {

@@ -110,7 +110,6 @@ impl Attachments {
 
     /// The users and applications with an external ID, their own or a link's. Planning allows one
     /// of each.
-    #[doc(hidden)]
     pub fn with_external_id(&self, external_id: &str) -> impl Iterator<Item = &ObjectId> + use<'_> {
         let wanted: Arc<str> = external_id.into();
         let from = self
@@ -121,7 +120,6 @@ impl Attachments {
 
     /// The external IDs that equal a name, ignoring the case of the letters A to Z. Only finds
     /// those that have the form of an email address or of `user:NAME`.
-    #[doc(hidden)]
     pub fn qualified_ids_like(&self, name: &str) -> Vec<&ExternalId> {
         let Some(key) = qualified_key(name) else { return Vec::new() };
         let first = (key.clone(), ObjectId::Cluster, AttachmentKind::ExternalId);
@@ -181,7 +179,6 @@ impl Attachments {
     }
 
     /// The keys that a follower has got since its first, valid or not.
-    #[doc(hidden)]
     pub fn added_keys(&self, follower: &CredentialId) -> Vec<&CredentialId> {
         let all = self.keys_by_follower.get(follower).into_iter().flatten();
         all.filter(|key| *key != follower).collect()
@@ -252,19 +249,16 @@ impl Attachments {
     }
 
     /// The old and the new versions of the attachments that differ from those of `older`.
-    #[doc(hidden)]
     pub fn differing<'a>(&'a self, older: &'a Self) -> impl Iterator<Item = &'a Arc<Attachment>> {
         super::differing(&older.by_target, &self.by_target)
     }
 
     /// Whether any external ID could also be a user's ID or address.
-    #[doc(hidden)]
     pub fn has_qualified_ids(&self) -> bool {
         !self.by_qualified_key.is_empty()
     }
 
     /// Like [`Self::by_target`], as stored objects.
-    #[doc(hidden)]
     pub fn objects_of(&self, target: ObjectId) -> impl Iterator<Item = Object> {
         let from = self.by_target.range((target.clone(), AttachmentKind::ExternalId)..);
         let own = from.take_while(move |((of, _), _)| *of == target);
@@ -379,7 +373,6 @@ impl Attachments {
     }
 }
 
-#[doc(hidden)]
 impl OrgState {
     pub fn local_limits(&self, rule: &RuleId) -> Option<&LocalLimits> {
         self.attachments.local_limits.get(rule).map(Arc::as_ref)

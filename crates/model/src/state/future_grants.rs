@@ -7,7 +7,6 @@ use crate::ids::{ObjectId, Tick};
 use crate::object::{AttachmentValue, Object};
 use crate::place::Bounds;
 
-#[doc(hidden)]
 impl State {
     /// The starts and ends of periods after a moment, in order, each with its object.
     pub fn flips_after(&self, moment: Tick) -> impl Iterator<Item = &(Tick, ObjectId)> {

@@ -23,7 +23,6 @@ pub(super) struct MembershipLookups {
     may_assign: OrdMap<UserGroupId, Arc<BTreeSet<UserGroupId>>>,
 }
 
-#[doc(hidden)]
 impl Attachments {
     pub fn placed_memberships(&self, user: &UserId) -> &PlacedMemberships {
         static NONE: PlacedMemberships = BTreeSet::new();
@@ -57,7 +56,6 @@ impl Attachments {
 
 impl OrgState {
     /// The number of a group's ordinary members and placed memberships.
-    #[doc(hidden)]
     pub fn membership_count(&self, group: &UserGroupId) -> usize {
         let ordinary = self.group_users.get(group).map_or(0, OrdSet::len);
         ordinary + self.attachments.memberships.counts.get(group).copied().unwrap_or(0)

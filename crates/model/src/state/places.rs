@@ -31,7 +31,6 @@ impl OrgState {
 
     /// The users whose present places cover a store, ordered by ID from `start`. It reads only as
     /// many as the caller takes, so a later page costs no more than the first.
-    #[doc(hidden)]
     pub fn users_at_store<'a>(
         &'a self,
         code: &StoreCode,
@@ -65,7 +64,6 @@ impl OrgState {
     }
 
     /// The owners, suspended ones too, ordered by ID.
-    #[doc(hidden)]
     pub fn owners(&self) -> impl Iterator<Item = &Arc<User>> {
         let ids = self.place_users.get(&Place::Org).into_iter().flatten();
         ids.filter_map(|id| self.users.get(id)).filter(|user| user.user_type == UserType::Owner)

@@ -119,7 +119,6 @@ impl State {
     }
 
     /// Whether a request was made in a time that was wrong, and is ahead of the present one.
-    #[doc(hidden)]
     pub fn is_of_the_future(&self, id: RequestId) -> bool {
         id.made_at().0 > self.tick.0.saturating_add(REQUEST_AHEAD_MS)
     }

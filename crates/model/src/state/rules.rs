@@ -7,7 +7,6 @@ use imbl::OrdMap;
 use crate::access_rule::{AccessRule, RuleAction};
 use crate::ids::{RuleId, UserGroupId};
 
-#[doc(hidden)]
 pub type RulesById = OrdMap<RuleId, Arc<AccessRule>>;
 
 /// The rules of an organisation, including those that have expired or start later. Every lookup
@@ -54,13 +53,11 @@ impl Rules {
     }
 
     /// `None` if the action has no rule.
-    #[doc(hidden)]
     pub fn action(&self, entity: &str, action: &str) -> Option<&RulesById> {
         self.by_action.get(entity)?.get(action)
     }
 
     /// The old and the new versions of the rules that differ from those of `older`.
-    #[doc(hidden)]
     pub fn differing<'a>(&'a self, older: &'a Self) -> impl Iterator<Item = &'a Arc<AccessRule>> {
         super::differing(&older.by_id, &self.by_id)
     }

@@ -40,7 +40,6 @@ impl Proposal {
         self.is_made_by(&kind.into())
     }
 
-    #[doc(hidden)]
     pub fn is_made_by(&self, principal: &Principal) -> bool {
         principal.org().is_none_or(|org| *org == self.org)
             && principal.is_person(self.user.as_ref())

@@ -18,7 +18,6 @@ use crate::object::{Delta, Record, RecordValue};
 use crate::place::Place;
 pub use command::{ReviewCommand, SeenRight};
 pub use right::{RightKey, RightKind};
-#[doc(hidden)]
 pub use scope::ReviewScope;
 
 /// A campaign. The record's `Meta` says who opened it, and who set its status.

@@ -94,7 +94,6 @@ impl Schedule {
         self.is_made_by(&kind.into())
     }
 
-    #[doc(hidden)]
     pub fn is_made_by(&self, principal: &Principal) -> bool {
         principal.is_person(self.user.as_ref())
     }
@@ -118,7 +117,6 @@ impl ScheduleStatus {
 
 /// The author's credential, if these changes are the run of a schedule. The audit log attributes
 /// the run to it.
-#[doc(hidden)]
 pub fn author_of_run(changes: &[Delta]) -> Option<CredentialId> {
     let mut schedules = changes.iter().filter_map(|it| it.after.as_ref()?.record()?.as_schedule());
     schedules.find(|it| it.status == ScheduleStatus::Done).map(|it| it.credential.clone())

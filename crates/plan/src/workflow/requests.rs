@@ -29,7 +29,6 @@ pub(crate) fn is_possible(state: &State, proposed: &Deferred, refusal: &Rejectio
 }
 
 /// Whether a command that was rejected with this code can be proposed all the same.
-#[doc(hidden)]
 pub fn can_be_requested(command: &Command, code: &str) -> bool {
     let lacks_rights =
         [RejectionCode::Forbidden, RejectionCode::OwnerOnly, RejectionCode::DelegationExceedsOwn];

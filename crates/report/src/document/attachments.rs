@@ -33,7 +33,6 @@ pub struct ActionTablePart {
 /// A [`Row`] as people write and read it.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[doc(hidden)]
 pub struct RowPart {
     action: Arc<str>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -45,7 +44,6 @@ pub struct RowPart {
 
 impl ActionTablePart {
     /// Refuses a misleading test, unless the table that this one replaces already has it.
-    #[doc(hidden)]
     pub fn check_new_tests(&self, present: Option<&Self>) -> Result<(), BadDocument> {
         let present_rows = present.iter().flat_map(|table| &table.rows);
         let stored = present_rows.flat_map(|row| &row.require).map(WrittenTest::test);

@@ -21,7 +21,6 @@ const WEEKLY: &str = "weekly";
 /// The windows of one place, by day. `None` removes an entry, whereas an empty list means closed.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(transparent)]
-#[doc(hidden)]
 pub struct HoursPart(BTreeMap<String, Option<Vec<String>>>);
 
 /// `null` removes all hours of the place.

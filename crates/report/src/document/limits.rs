@@ -19,7 +19,6 @@ use super::{BadDocument, bad};
 /// The limits of one rule at one place. A file always replaces them as a whole.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(transparent)]
-#[doc(hidden)]
 pub struct LimitsPart(Vec<LimitPart>);
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]

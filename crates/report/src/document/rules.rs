@@ -18,7 +18,6 @@ use super::{BadDocument, bad};
 /// A rule. A file always replaces it as a whole, so that the entry says all that it permits.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[doc(hidden)]
 pub struct RulePart {
     group: UserGroupId,
     allow: RuleAction,

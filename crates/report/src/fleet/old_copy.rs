@@ -15,7 +15,6 @@ use bailiwick_model::state::{OrgState, State};
 use crate::projection::{Part, Projector, assemble};
 
 /// A follower's copy of an earlier state, and how it differs from a copy of the present one.
-#[doc(hidden)]
 pub struct OldCopy<'a> {
     row: &'a FollowerRow,
     then: Side<'a>,
@@ -25,7 +24,6 @@ pub struct OldCopy<'a> {
 
 /// Until when a follower's copy of an earlier state lets a user act. `None` if it does not, or if the
 /// shop has blocked the user.
-#[doc(hidden)]
 pub fn access_in_copy(
     then: &State,
     org: &OrgCode,

@@ -62,7 +62,6 @@ pub fn clauses(
 }
 
 /// Like [`clauses`]. Passes to `on_use` the checks whose permits the filter rests on.
-#[doc(hidden)]
 pub fn clauses_noting(
     view: &PolicyView,
     org: &str,

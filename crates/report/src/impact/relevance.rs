@@ -18,7 +18,6 @@ const ROWS_RANKED: usize = 1_000;
 
 /// The kinds of rights, starting with the one that matters most to a reader.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[doc(hidden)]
 pub enum Relevance {
     Administration,
     Action,
@@ -46,7 +45,6 @@ impl Relevance {
 
 /// The most relevant losses and gains of the first rows about people, in the order of those rows.
 #[derive(Clone, Debug, Default)]
-#[doc(hidden)]
 pub struct RelevantExamples(Vec<[Vec<Entitlement>; 2]>);
 
 impl RelevantExamples {

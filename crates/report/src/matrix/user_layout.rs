@@ -12,7 +12,6 @@ use crate::built_ins::UnusedBuiltIns;
 
 /// The rows and columns that a query shows. Computing them reads every user, whereas a window then
 /// reads only its own.
-#[doc(hidden)]
 pub struct UserLayout {
     /// The IDs of the columns, in display order.
     users: Vec<Arc<str>>,

@@ -22,7 +22,6 @@ use bailiwick_model::temporary_places::has_time_left;
 
 /// Conditions that a user must all meet. There is at least one.
 #[derive(Clone, Debug)]
-#[doc(hidden)]
 pub struct UserSelector {
     text: Arc<str>,
     terms: Vec<Term<Condition>>,

@@ -35,11 +35,9 @@ pub struct RowsReply<Row> {
 }
 
 /// Rules or hours in their stored form, so that a client can skip those that it cannot decode.
-#[doc(hidden)]
 pub type ObjectRowsReply = RowsReply<Object>;
 
 /// Selects rules, in the order of their IDs. Every given field must match.
-#[doc(hidden)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct RuleFilter {
@@ -58,7 +56,6 @@ pub struct RuleFilter {
 }
 
 /// Selects opening hours. The weekly hours of a place precede its dates.
-#[doc(hidden)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum HoursFilter {
@@ -72,7 +69,6 @@ pub enum HoursFilter {
 }
 
 /// Selects placed memberships, by user, group, place and period. Every given field must match.
-#[doc(hidden)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct PlacedMemberFilter {
@@ -83,7 +79,6 @@ pub struct PlacedMemberFilter {
 }
 
 /// One period of a user's membership at a place.
-#[doc(hidden)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct PlacedMemberRow {
     pub user: UserId,
@@ -94,7 +89,6 @@ pub struct PlacedMemberRow {
 }
 
 /// Selects the user groups whose admins may assign other groups, in the order of their IDs.
-#[doc(hidden)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct MayAssignFilter {
@@ -102,7 +96,6 @@ pub struct MayAssignFilter {
 }
 
 /// A user group, and the groups that its admins may assign.
-#[doc(hidden)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct MayAssignRow {
     pub group: UserGroupId,

@@ -40,7 +40,6 @@ macro_rules! requests {
 }
 
 /// A read without the built-in objects that the organisation does not use.
-#[doc(hidden)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct InUse<Request>(pub Request);

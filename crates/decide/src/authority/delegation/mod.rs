@@ -49,7 +49,6 @@ use bailiwick_model::place_set::PlaceSet;
 use bailiwick_model::scopes::tighter;
 use bailiwick_model::state::{OrgState, State};
 
-#[doc(hidden)]
 pub use self::giver::Giver;
 use self::holder::{Holder, Right};
 use self::may_assign::Exemption;
@@ -74,7 +73,6 @@ pub(crate) fn check(
 
 /// Describes the access of `user` that `giver` could not grant now. Used by the lint. Placed
 /// memberships are left out, because they have their own author.
-#[doc(hidden)]
 pub fn exceeds_now(giver: &AdminRights<'_>, user: &User) -> Vec<String> {
     let delegation = Delegation::new(giver, giver.state, giver.org, &[]);
     delegation.with_may_assign(user, |exemption| delegation.ordinary_excess(None, user, exemption))

@@ -16,11 +16,9 @@ pub struct Date(civil::Date);
 
 /// A time zone of the bundled database, which makes every node of a build read it in the same way.
 #[derive(Clone, Debug)]
-#[doc(hidden)]
 pub struct TimeZone(jiff::tz::TimeZone);
 
 /// A date, and the minutes that a wall clock shows since its 00:00.
-#[doc(hidden)]
 pub type LocalTime = (Date, u16);
 
 impl TimeZone {
@@ -43,12 +41,10 @@ impl Date {
         Self::with_minute(time, zone).map(|(date, _)| date)
     }
 
-    #[doc(hidden)]
     pub fn with_minute(time: Tick, zone: &str) -> Option<LocalTime> {
         TimeZone::find(zone)?.local_time(time)
     }
 
-    #[doc(hidden)]
     pub fn previous(self) -> Option<Self> {
         self.0.yesterday().ok().map(Self)
     }

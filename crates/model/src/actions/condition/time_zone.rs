@@ -21,7 +21,6 @@ pub fn is_time_zone(name: &str) -> bool {
 }
 
 /// The zone that an abbreviation, or a name such as `Pacific Standard Time`, probably means.
-#[doc(hidden)]
 pub fn intended_zone(name: &str) -> Option<&'static str> {
     let name = name.trim().trim_end_matches(" Time").trim_end_matches(" Standard");
     let is_named = |names: &[&str]| names.iter().any(|it| it.eq_ignore_ascii_case(name));
@@ -29,7 +28,6 @@ pub fn intended_zone(name: &str) -> Option<&'static str> {
 }
 
 /// Says what is wrong with a valid name that has a fixed offset, but reads like a region.
-#[doc(hidden)]
 pub fn fixed_offset_advice(name: &str) -> Option<String> {
     let remedy = match (intended_zone(name), hours_ahead(name)) {
         (Some(zone), _) => format!("use the zone of the nearest city, probably `{zone}`"),

@@ -42,7 +42,6 @@ impl MinuteOfWeek {
         Date::with_minute(time, zone).map(Self::of)
     }
 
-    #[doc(hidden)]
     pub fn of((date, minute): (Date, u16)) -> Self {
         Self(date.weekday() * DAY_MINUTES + minute)
     }

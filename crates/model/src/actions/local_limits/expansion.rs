@@ -74,7 +74,6 @@ pub fn expand(
 
 impl State {
     /// Applies the result of [`expand`].
-    #[doc(hidden)]
     pub fn rewrite(&mut self, rewrites: &Rewrites) {
         for (id, object) in rewrites {
             match object {

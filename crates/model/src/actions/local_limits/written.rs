@@ -50,7 +50,6 @@ impl Attachment {
     }
 }
 
-#[doc(hidden)]
 impl OrgState {
     /// The rule from which another one is derived.
     pub fn derived_from(&self, id: &str) -> Option<&RuleId> {
@@ -87,7 +86,6 @@ impl OrgState {
     }
 }
 
-#[doc(hidden)]
 impl State {
     /// The state with an organisation's rules and limits as they were written. It is what a policy
     /// file describes, and would decide wrongly.

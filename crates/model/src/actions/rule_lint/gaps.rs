@@ -14,7 +14,6 @@ use crate::state::OrgState;
 
 /// A place that a rule excepts, and at which no other rule applies from some time on.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[doc(hidden)]
 pub struct Gap<'a> {
     wider: &'a AccessRule,
     place: Place,
@@ -23,7 +22,6 @@ pub struct Gap<'a> {
 }
 
 /// Warns of the gaps that some changes open, now or later.
-#[doc(hidden)]
 pub fn warn_of_gaps(old: &OrgState, new: &OrgState, changes: &[Delta], now: Tick) -> Vec<Arc<str>> {
     let mut warnings = Vec::new();
     let mut actions = BTreeSet::new();

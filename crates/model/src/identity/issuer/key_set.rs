@@ -34,7 +34,6 @@ struct JsonWebKey {
 
 impl KeySet {
     /// Drops the public keys for encryption, which providers such as Keycloak publish in the same set.
-    #[doc(hidden)]
     pub fn without_encryption_keys(mut self) -> Self {
         self.keys
             .retain(|key| key.get("use").is_none_or(|it| it != "enc") || key.get("d").is_some());

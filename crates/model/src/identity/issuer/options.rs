@@ -86,7 +86,6 @@ impl IssuerOptions {
 
     /// The options of an issuer that is added to an organisation, or replaced in it, without any.
     /// An issuer that already identifies users keeps its options, so that nobody is locked out.
-    #[doc(hidden)]
     pub fn after_put(org: &OrgState, issuer: &Issuer) -> Self {
         let mut options = org.issuer_options(&issuer.id).clone();
         let had_users = org.issuer(&issuer.id).is_some_and(Issuer::identifies_users);

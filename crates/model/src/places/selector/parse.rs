@@ -10,7 +10,6 @@ use crate::selector::pattern::Pattern;
 use crate::selector::{Condition, Field, SelectorError, Term};
 
 /// The conditions of a selector for one kind of object.
-#[doc(hidden)]
 pub trait Grammar: Sized {
     /// What to write instead of an empty selector.
     const ALL: &'static str;
@@ -21,7 +20,6 @@ pub trait Grammar: Sized {
     fn keyed(key: &str, values: Vec<&str>) -> Result<Self, String>;
 }
 
-#[doc(hidden)]
 pub fn terms<C: Grammar>(text: &str) -> Result<Vec<Term<C>>, SelectorError> {
     let error = |message: &str| Err(SelectorError(message.to_owned()));
     if text.chars().count() > SELECTOR_CHARS_MAX {
@@ -165,7 +163,6 @@ fn is_grouped_bound((first, second): &(&&str, &&str)) -> bool {
     }
 }
 
-#[doc(hidden)]
 pub fn pattern(value: &str) -> Result<Pattern, String> {
     let invalid = |remedy: &str| Err(format!("invalid value `{}`: {remedy}", abbreviate(value)));
     let (stem, is_prefix) = value.strip_suffix('*').map_or((value, false), |stem| (stem, true));
@@ -187,7 +184,6 @@ pub fn pattern(value: &str) -> Result<Pattern, String> {
 }
 
 /// A prefix is enough, so that a list narrows while the word is typed.
-#[doc(hidden)]
 pub fn status(value: &str) -> Result<bool, String> {
     let word = fold(&unquote(value));
     let words = [("active", true), ("inactive", false), ("suspended", false)];

@@ -3,7 +3,6 @@
 use crate::name::search_form;
 
 #[derive(Clone, Debug)]
-#[doc(hidden)]
 pub enum Pattern {
     Equal {
         literal: String,

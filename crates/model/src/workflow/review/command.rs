@@ -70,7 +70,6 @@ impl ReviewCommand {
         self.describe_with(UserId::to_string)
     }
 
-    #[doc(hidden)]
     pub fn describe_with(&self, name: impl Fn(&UserId) -> String) -> String {
         match self {
             Self::Create { id, place, .. } => format!("open review {id} of {place}"),

@@ -12,7 +12,6 @@ use crate::Plan;
 use crate::workflow::schedules;
 
 /// What pending work will do if nothing else changes.
-#[doc(hidden)]
 pub struct Forecast {
     /// The state on which it runs. For a schedule, that includes the earlier ones.
     pub before: State,
@@ -24,7 +23,6 @@ pub struct Forecast {
 }
 
 /// `None` if the work is not pending, or if it is a request and the reader may not learn its effect.
-#[doc(hidden)]
 pub fn forecast(state: &State, id: &ObjectId, reader: &Viewer, now: Tick) -> Option<Forecast> {
     let org = state.orgs.get(id.org()?)?;
     let work = Pending::all(org).find(|work| work.id() == *id)?;
