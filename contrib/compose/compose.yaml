@@ -16,7 +16,7 @@ x-environment: &environment
   BAILIWICK_TLS_KEY: /run/secrets/node.key
 
 x-node: &node
-  image: ${BAILIWICK_IMAGE:-localhost/bailiwick:0.1.4}
+  image: ${BAILIWICK_IMAGE:-localhost/bailiwick:0.2.0}
   command: [serve]
   user: "65532:65532"
   read_only: true

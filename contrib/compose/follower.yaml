@@ -4,7 +4,7 @@ name: bailiwick-follower
 
 services:
   follower:
-    image: ${BAILIWICK_IMAGE:-localhost/bailiwick:0.1.4}
+    image: ${BAILIWICK_IMAGE:-localhost/bailiwick:0.2.0}
     command: [follow]
     environment:
       BAILIWICK_UPSTREAM: ${BAILIWICK_UPSTREAM:?set it to the URLs of the nodes}

@@ -33,7 +33,7 @@ pub struct ClientConfig {
     pub ca: PathBuf,
     /// How the client authenticates.
     pub credential: Credential,
-    /// The client's name in the nodes' logs, such as `bailiwick 0.1.4`.
+    /// The client's name in the nodes' logs, such as `bailiwick 0.2.0`.
     pub name: String,
     /// The timeout of a read, including failover. One node gets at most half of it. Explanations,
     /// and batches of more than 100 checks, get at least 4 s.

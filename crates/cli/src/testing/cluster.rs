@@ -170,7 +170,7 @@ impl Fake {
             staleness_bound_ms: 5_000,
             read_index_us: 180 + id * 15,
             uptime_s: 7_320,
-            version: "0.1.4".into(),
+            version: "0.2.0".into(),
             decisions: decisions.map(|(reason, count)| (reason.to_owned(), count)).into(),
             writes: if id == 2 { 1_204 } else { 0 },
             write_p50_us: if id == 2 { 1_140 } else { 0 },

@@ -29,8 +29,8 @@ fn the_status_follows_a_rolling_upgrade() {
     };
     fake.other_builds.set(vec![3]);
     let mixed = "cluster version: 4\n\
-        build 0.1.4, commit 5e1f07c3, supports versions 1 to 5: nodes 1, 2\n\
-        build 0.1.4, commit 5e1f07c3, supports versions 1 to 4: node 3\nmixed builds";
+        build 0.2.0, commit 5e1f07c3, supports versions 1 to 5: nodes 1, 2\n\
+        build 0.2.0, commit 5e1f07c3, supports versions 1 to 4: node 3\nmixed builds";
     assert!(status().contains(mixed), "{}", status());
 
     fake.dead.set(vec![3]);
@@ -54,8 +54,8 @@ fn the_json_status_has_the_build_of_each_node() {
     let build = |at| {
         ["build", "commit", "versions"].map(|key| field(&status, &format!("/nodes/{at}/{key}")))
     };
-    assert_eq!(build(0), [json!("0.1.4"), json!("5e1f07c3"), json!({"min": 1, "max": 5})]);
-    assert_eq!(build(1), [json!("0.1.4"), json!("5e1f07c3"), json!({"min": 1, "max": 4})]);
+    assert_eq!(build(0), [json!("0.2.0"), json!("5e1f07c3"), json!({"min": 1, "max": 5})]);
+    assert_eq!(build(1), [json!("0.2.0"), json!("5e1f07c3"), json!({"min": 1, "max": 4})]);
     assert_eq!(build(2), [Value::Null, Value::Null, Value::Null]);
     assert_eq!(field(&status, "/nodes/0/state"), "follower");
 }
@@ -71,7 +71,7 @@ fn a_dry_run_shows_the_builds_and_the_way_back() {
         let text = done(&fake, line).stdout;
         for part in [
             "4 → 5",
-            "node 3: build 0.1.4, commit 5e1f07c3",
+            "node 3: build 0.2.0, commit 5e1f07c3",
             "membership changes",
             "bailiwick cluster backup",
             "nothing was changed",

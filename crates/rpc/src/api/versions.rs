@@ -144,7 +144,7 @@ mod tests {
     #[test]
     fn the_long_version_starts_with_the_package_version() {
         let lines = |commit| Build::current(commit).long_version();
-        assert_eq!(lines("0123abcd"), "0.1.4\ncommit: 0123abcd\ncluster versions: 1 to 5");
+        assert_eq!(lines("0123abcd"), "0.2.0\ncommit: 0123abcd\ncluster versions: 1 to 5");
         assert!(lines("").contains("\ncommit: unknown\n"));
     }
 
