@@ -11,6 +11,10 @@ use crate::outcome::{Rejection, RejectionCode};
 /// changes: see `State::replays_version_1`.
 pub const RULES: u32 = 15;
 
+/// The oldest cluster version at which a leader plans. It raises an older cluster to this version
+/// without asking the members, so every peer and follower must support it.
+pub const WRITABLE_MIN: ClusterVersion = ClusterVersion::V5;
+
 /// A cluster version. Nothing lowers it. A leader plans only at version 5, so versions 1 to 4
 /// describe data that older releases have stored.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
@@ -69,8 +73,6 @@ pub struct VersionRange {
 impl VersionRange {
     /// The range of this build.
     pub const SUPPORTED: Self = Self { min: ClusterVersion::V1, max: ClusterVersion::V5 };
-    /// The range of a build that does not report one.
-    pub const UNVERSIONED: Self = Self { min: ClusterVersion::V1, max: ClusterVersion::V1 };
 
     /// Whether the range includes a version.
     pub fn contains(self, version: ClusterVersion) -> bool {

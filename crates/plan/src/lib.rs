@@ -49,7 +49,6 @@ use bailiwick_model::name::check_text;
 use bailiwick_model::object::{Delta, Proposal};
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::state::{OrgState, State};
-pub use bailiwick_model::version::RULES;
 use bailiwick_model::{codec, not_found};
 
 pub use access::groups::unallocated;

@@ -26,7 +26,7 @@ use std::time::Duration;
 use bailiwick_pdp::authn::jwks::is_proxy_url;
 use bailiwick_pdp::http::authzen::is_base_url;
 use bailiwick_policy::condition::Property;
-use bailiwick_policy::version::{ClusterVersion, VersionRange};
+use bailiwick_policy::version::{ClusterVersion, VersionRange, WRITABLE_MIN};
 use serde::{Deserialize, Serialize};
 use tracing_subscriber::EnvFilter;
 
@@ -244,7 +244,7 @@ impl Config {
 
     /// The keys that are set, but do not have the effect that they ask for.
     pub fn obsolete_keys(&self) -> impl Iterator<Item = &'static str> {
-        let older = self.initial_version.filter(|version| *version < ClusterVersion::V5.0);
+        let older = self.initial_version.filter(|version| *version < WRITABLE_MIN.0);
         older.map(|_| "initial_version").into_iter().chain(self.shares.obsolete_keys())
     }
 

@@ -10,7 +10,7 @@ use bailiwick_policy::command::{Actor, Command, Envelope};
 use bailiwick_policy::ids::{RequestId, Tick};
 use bailiwick_policy::object::Secret;
 use bailiwick_policy::state::State;
-use bailiwick_policy::version::ClusterVersion;
+use bailiwick_policy::version::WRITABLE_MIN;
 use bailiwick_storage::{
     Entry, EntryPayload, LeaderId, LogId, LogStore, Membership, Opened, PeerNode, TypeConfig, Vote,
     offline,
@@ -56,7 +56,7 @@ pub async fn renew(opened: &mut Opened, renewal: Renewal) -> Result<(), BoxError
     let command = Command::RestoreCluster { incarnation, retired_nodes: retired, operator };
 
     // The entry also raises older data to the version that nodes run.
-    let state = State { cluster_version: state.cluster_version.max(ClusterVersion::V5), ..state };
+    let state = State { cluster_version: state.cluster_version.max(WRITABLE_MIN), ..state };
     let payload = offline::payload_for(&state, &system_envelope(command, reason, now))?;
 
     // Both entries are synced in one write, so a crash leaves both or neither. Raft uses a

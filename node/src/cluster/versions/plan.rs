@@ -61,10 +61,10 @@ fn blocked_error(report: &VersionReport, current: ClusterVersion) -> ApiError {
 
 #[cfg(test)]
 mod tests {
+    use bailiwick_policy::version::WRITABLE_MIN;
     use bailiwick_rpc::api::{Build, MemberVersion, VersionRange};
 
     use super::*;
-    use crate::cluster::versions::raise::WRITABLE_MIN;
 
     /// A cluster whose members support versions up to these. 0 stands for an unreachable member.
     fn cluster(version: u32, maxima: &[u32]) -> VersionReport {

@@ -9,7 +9,8 @@ use std::time::Duration;
 use bailiwick_pdp::task::ticker;
 use bailiwick_policy::command::Actor;
 use bailiwick_policy::outcome::Outcome;
-use bailiwick_rpc::api::{ApiError, At, ClusterVersion};
+use bailiwick_policy::version::WRITABLE_MIN;
+use bailiwick_rpc::api::{ApiError, At};
 use tokio::time::{Instant, sleep};
 use tracing::{error, info, warn};
 
@@ -17,9 +18,6 @@ use super::upgrade_event;
 use crate::cluster::Cluster;
 use crate::cluster::consensus::Consensus;
 use crate::cluster::propose::Proposed;
-
-/// The oldest cluster version at which a leader plans. Older ones are only replayed.
-pub(super) const WRITABLE_MIN: ClusterVersion = ClusterVersion::V5;
 
 /// How often the leadership and the version are checked until the version is raised.
 const POLL_INTERVAL: Duration = Duration::from_millis(25);
