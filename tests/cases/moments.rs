@@ -9,8 +9,8 @@ use bailiwick_policy::command::*;
 use bailiwick_policy::ids::{ObjectId, Revision};
 use bailiwick_policy::object::{ApplicationType, Platform, Secret};
 use bailiwick_policy::place::Place;
-use bailiwick_policy::plan::RULES;
 use bailiwick_policy::report::list::List;
+use bailiwick_policy::version::RULES;
 use bailiwick_policy::whoami::Who;
 use bailiwick_rpc::api::{
     At, AuditQuery, HoldingsRequest, ScopesRequest, SubmitReply, SubmitRequest, WhatCanRequest,

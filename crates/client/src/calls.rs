@@ -150,24 +150,6 @@ impl Client {
         self.call(DiffRequest::new(org, from, to)).await
     }
 
-    /// Decides checks as if the caller had made a change. Nothing is changed.
-    pub async fn check_assuming(
-        &self,
-        request: AssumedChecksRequest,
-    ) -> Result<AssumedChecksReply, ClientError> {
-        self.call(request).await
-    }
-
-    /// Returns a page of the subjects that may perform an action.
-    pub async fn who_can(&self, request: WhoCanRequest) -> Result<WhoCanReply, ClientError> {
-        self.call(request).await
-    }
-
-    /// Returns the rights of one subject, each with its places, source and expiry.
-    pub async fn rights(&self, request: RightsRequest) -> Result<RightsReply, ClientError> {
-        self.call(request).await
-    }
-
     /// Returns what the caller may change and assign.
     pub async fn abilities(
         &self,
@@ -181,11 +163,6 @@ impl Client {
         self.call(request).await
     }
 
-    /// Returns recent denials, merged from all nodes.
-    pub async fn denies(&self, request: DeniesRequest) -> Result<DeniesReply, ClientError> {
-        self.call(request).await
-    }
-
     /// Returns the status of every member, as one node has collected it. With `hashes`, each member
     /// also hashes its whole state.
     pub async fn status(&self, hashes: bool) -> Result<ClusterStatus, ClientError> {
@@ -195,11 +172,6 @@ impl Client {
     /// Returns the build and the cluster version of every member.
     pub async fn version_report(&self) -> Result<VersionReport, ClientError> {
         self.call(VersionsRequest::new()).await
-    }
-
-    /// Looks up a member by its name or ID.
-    pub async fn member(&self, member: MemberRef) -> Result<MemberDetails, ClientError> {
-        self.call(member).await
     }
 
     /// Returns the status of one node, chosen by its index in the configuration.

@@ -15,7 +15,6 @@ use serde::de::{IgnoredAny, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
 
 pub use crate::reports::*;
-pub use crate::services::{AdminClient, BrowseClient, CheckClient, ClusterClient};
 pub use abilities::*;
 pub use assumed::*;
 pub use attachments::*;

@@ -23,8 +23,7 @@ use tokio_rustls::{TlsAcceptor, TlsStream};
 use tokio_util::sync::CancellationToken;
 use tracing::debug;
 
-pub use crate::accept::Stats;
-use crate::accept::{self, GaugeGuard, accept_connections};
+use crate::accept::{self, GaugeGuard, Stats, accept_connections};
 use crate::compatibility::PeerVersions;
 use crate::limits::{HANDSHAKE_TIMEOUT, PREFACE_TIMEOUT};
 use crate::net::{BoxIo, Listener};

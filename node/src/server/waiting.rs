@@ -3,9 +3,10 @@
 use std::sync::Arc;
 
 use bailiwick_pdp::http::starting;
+use bailiwick_rpc::accept::Stats;
 use bailiwick_rpc::identity::PeerIdentity;
 use bailiwick_rpc::renewal::NodeTls;
-use bailiwick_rpc::server::{Handler, Limits, NodeName, Stats, serve_connections};
+use bailiwick_rpc::server::{Handler, Limits, NodeName, serve_connections};
 use futures::FutureExt;
 use futures::future::select_all;
 use tokio::signal::unix::SignalKind;

@@ -107,7 +107,7 @@ async fn each_failure_is_logged_with_its_source_and_reason() {
 
     progress.phase("tokens");
     let caller = cluster.caller(1, &Credential::Token(wrong.clone()));
-    assert!(caller.connect("browse").await.is_err());
+    assert!(caller.connect("call").await.is_err());
     failures.next_is("client", "invalid_token", None).await;
     assert_eq!(curl(&cluster, "/metrics", &[]), 401);
     failures.next_is("http", "no_credential", None).await;
@@ -131,7 +131,7 @@ async fn each_failure_is_logged_with_its_source_and_reason() {
         let files = issue(&cluster, ca, name, end);
         let is_trusted = reason == "unregistered_certificate";
         let caller = cluster.caller(1, &Credential::Certificate(files.clone()));
-        assert!(caller.connect("browse").await.is_err());
+        assert!(caller.connect("call").await.is_err());
         failures.next_is("client", reason, Some(name)).await;
 
         let (pem, key) = (format!("{name}.pem"), format!("{name}.key"));

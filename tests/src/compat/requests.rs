@@ -115,7 +115,7 @@ async fn call_checks(client: &Client) {
         checks: vec![check],
         ..AssumedChecksRequest::default()
     };
-    client.check_assuming(request).await.expect("decisions");
+    client.call(request).await.expect("decisions");
 }
 
 async fn call_reports(client: &Client) {
@@ -129,14 +129,14 @@ async fn call_reports(client: &Client) {
 
     let subject = "user:bob".to_owned();
     let request = RightsRequest { org: org(), subject, ..RightsRequest::default() };
-    client.rights(request).await.expect("rights");
+    client.call(request).await.expect("rights");
 
     let (action, resource) = ("GET".to_owned(), "/v2/customers/42".to_owned());
     let request = WhoCanRequest { org: org(), action, resource, ..WhoCanRequest::default() };
-    client.who_can(request).await.expect("subjects");
+    client.call(request).await.expect("subjects");
 
     client.audit(AuditQuery { org: org(), ..AuditQuery::default() }).await.expect("entries");
-    client.denies(DeniesRequest { org: org(), ..DeniesRequest::default() }).await.expect("rows");
+    client.call(DeniesRequest { org: org(), ..DeniesRequest::default() }).await.expect("rows");
     client.call(SummariesRequest::new(org(), vec![Revision(60)])).await.expect("summaries");
 
     let request = SchedulesRequest { org: org(), id: None, at: At::default() };
@@ -148,7 +148,7 @@ async fn call_reports(client: &Client) {
 
 async fn call_cluster_reads(client: &Client) {
     client.node_status(0, true).await.expect("a status");
-    client.member(MemberRef::Id(1)).await.expect("a member");
+    client.call(MemberRef::Id(1)).await.expect("a member");
     client.call(HistoryStartRequest::new()).await.expect("the start of the history");
 }
 

@@ -8,13 +8,15 @@ use std::time::Duration;
 
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
-use bailiwick_policy::plan::RULES;
 use bailiwick_policy::report::list::{List, ListQuery};
+use bailiwick_policy::version::RULES;
 use bailiwick_rpc::api::*;
-use bailiwick_rpc::codec::context_within;
+use bailiwick_rpc::call::*;
+use bailiwick_rpc::codec::{context_within, decode};
 use bailiwick_rpc::connect::{Connected, connect};
 use bailiwick_rpc::net::Tcp;
 use bailiwick_rpc::preface::ClientHello;
+use bailiwick_rpc::services::{AdminClient, CallsClient, CheckClient, ClusterClient};
 use bailiwick_rpc::tls::{KeyFiles, caller_client_config, server_name_of};
 use bailiwick_rpc::token::Token;
 use tokio::sync::Mutex;
@@ -71,7 +73,7 @@ pub struct Caller {
     deadline: Duration,
     check: Mutex<Option<CheckClient>>,
     admin: Mutex<Option<AdminClient>>,
-    browse: Mutex<Option<BrowseClient>>,
+    calls: Mutex<Option<CallsClient>>,
     cluster: Mutex<Option<ClusterClient>>,
 }
 
@@ -120,7 +122,7 @@ impl Caller {
             deadline: DEADLINE,
             check: Mutex::default(),
             admin: Mutex::default(),
-            browse: Mutex::default(),
+            calls: Mutex::default(),
             cluster: Mutex::default(),
         }
     }
@@ -140,7 +142,7 @@ impl Caller {
             deadline: Duration::from_secs(2),
             check: Mutex::default(),
             admin: Mutex::default(),
-            browse: Mutex::default(),
+            calls: Mutex::default(),
             cluster: Mutex::default(),
         }
     }
@@ -154,7 +156,7 @@ impl Caller {
     pub async fn forget(&self) {
         *self.check.lock().await = None;
         *self.admin.lock().await = None;
-        *self.browse.lock().await = None;
+        *self.calls.lock().await = None;
         *self.cluster.lock().await = None;
     }
 
@@ -167,6 +169,13 @@ impl Caller {
         connect(&Tcp, &self.addr, self.tls.clone(), name, &hello)
             .await
             .map_err(|why| CallFailed::Lost(why.to_string()))
+    }
+
+    /// Sends a read to the call service.
+    async fn read<C: Call>(&self, request: C) -> Result<C::Reply, CallFailed> {
+        let body = encode_body(&request).expect("a request of ours can be encoded");
+        let reply = call!(self, calls, CallsClient, "call", call(C::NAME.to_owned(), body))?;
+        Ok(decode(&reply).expect("a reply of the read's type"))
     }
 
     /// Decides one check.
@@ -226,27 +235,27 @@ impl Caller {
 
     /// The outcome of a request.
     pub async fn outcome(&self, id: RequestId) -> Result<OutcomeReply, CallFailed> {
-        call!(self, admin, AdminClient, "admin", outcome(id))
+        self.read(OutcomeRequest::new(id)).await
     }
 
     /// The effect of commands, without running them.
     pub async fn preview(&self, request: PreviewRequest) -> Result<PreviewReply, CallFailed> {
-        call!(self, admin, AdminClient, "admin", preview(request))
+        self.read(request).await
     }
 
     /// The command that would undo an entry.
     pub async fn inverse(&self, of: Revision) -> Result<serde_bytes::ByteBuf, CallFailed> {
-        call!(self, admin, AdminClient, "admin", inverse(of))
+        self.read(InverseRequest::new(of)).await
     }
 
     /// The caller's identity, as the node sees it.
     pub async fn whoami(&self) -> Result<WhoAmI, CallFailed> {
-        call!(self, browse, BrowseClient, "browse", whoami())
+        self.read(WhoAmIRequest::new()).await
     }
 
     /// Some rows of a list.
     pub async fn list(&self, query: ListQuery, at: At) -> Result<ListReply, CallFailed> {
-        call!(self, browse, BrowseClient, "browse", list(query, at))
+        self.read(ListRequest::new(query, at)).await
     }
 
     /// The first rows of a list of an org.
@@ -266,17 +275,17 @@ impl Caller {
 
     /// One object.
     pub async fn get(&self, id: ObjectId, at: At) -> Result<GetReply, CallFailed> {
-        call!(self, browse, BrowseClient, "browse", get(id, at))
+        self.read(GetRequest::new(id, at)).await
     }
 
     /// A page of the audit.
     pub async fn audit(&self, query: AuditQuery) -> Result<AuditReply, CallFailed> {
-        call!(self, browse, BrowseClient, "browse", audit(query))
+        self.read(query).await
     }
 
     /// One entry of the audit.
     pub async fn audit_entry(&self, revision: Revision) -> Result<AuditEntry, CallFailed> {
-        call!(self, browse, BrowseClient, "browse", audit_entry(revision))
+        self.read(AuditEntryRequest::new(revision)).await
     }
 
     /// What differs between two revisions of an org, and whose access does.
@@ -286,22 +295,22 @@ impl Caller {
         from: Revision,
         to: Revision,
     ) -> Result<DiffReply, CallFailed> {
-        call!(self, browse, BrowseClient, "browse", diff(org, from, to))
+        self.read(DiffRequest::new(org, from, to)).await
     }
 
     /// The findings of the lint.
     pub async fn lint(&self, org: Option<OrgCode>) -> Result<LintReply, CallFailed> {
-        call!(self, browse, BrowseClient, "browse", lint(org))
+        self.read(LintRequest::new(org)).await
     }
 
     /// A page of who may do something.
     pub async fn who_can(&self, request: WhoCanRequest) -> Result<WhoCanReply, CallFailed> {
-        call!(self, browse, BrowseClient, "browse", who_can(request))
+        self.read(request).await
     }
 
     /// A page of what a subject may do.
     pub async fn what_can(&self, request: WhatCanRequest) -> Result<WhatCanReply, CallFailed> {
-        call!(self, browse, BrowseClient, "browse", what_can(request))
+        self.read(request).await
     }
 
     /// A page of the scopes that a subject holds.
@@ -309,22 +318,22 @@ impl Caller {
         &self,
         request: ScopesRequest,
     ) -> Result<ScopesReply, CallFailed> {
-        call!(self, browse, BrowseClient, "browse", effective_scopes(request))
+        self.read(request).await
     }
 
     /// Everything that gives a subject access.
     pub async fn holdings(&self, request: HoldingsRequest) -> Result<HoldingsReply, CallFailed> {
-        call!(self, browse, BrowseClient, "browse", holdings(request))
+        self.read(request).await
     }
 
     /// Waits for changes.
     pub async fn watch(&self, request: WatchRequest) -> Result<WatchReply, CallFailed> {
-        call!(self, browse, BrowseClient, "browse", watch(request))
+        self.read(request).await
     }
 
     /// The status of every member, as this node sees it.
     pub async fn cluster_status(&self, hashes: bool) -> Result<ClusterStatus, CallFailed> {
-        call!(self, cluster, ClusterClient, "cluster", status(hashes))
+        self.read(StatusRequest::new(hashes)).await
     }
 
     /// Changes the cluster's members.

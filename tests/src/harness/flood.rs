@@ -15,9 +15,10 @@ use bailiwick_rpc::api::{
     ApiError, At, CHECKS_MAX, CheckContext, CheckManyRequest, CheckRequest, PreviewRequest,
     Receipt, SubmitRequest, WatchRequest, encode_command,
 };
+use bailiwick_rpc::call::{CALL_SERVICE, Call, ListRequest, StatusRequest, encode_body};
 use bailiwick_rpc::codec::encode;
 use bailiwick_rpc::preface::ClientHello;
-use bailiwick_rpc::services::{self, AdminRequest, BrowseRequest, ClusterRequest};
+use bailiwick_rpc::services::{self, AdminRequest, CallsRequest};
 use bailiwick_rpc::tls::server_name_of;
 use bailiwick_rpc::token::Token;
 use bytes::Bytes;
@@ -147,13 +148,10 @@ impl Attack {
         Some(match self {
             Self::Evaluations => return None,
             Self::Checks | Self::ChecksThatWait | Self::ManyChecks | Self::ManyContexts => "check",
-            Self::Changes
-            | Self::LongChanges
-            | Self::LargeChanges
-            | Self::LargeUndos
-            | Self::Previews => "admin",
-            Self::Watches | Self::Lists => "browse",
-            Self::Status | Self::Hashes => "cluster",
+            Self::Changes | Self::LongChanges | Self::LargeChanges | Self::LargeUndos => "admin",
+            Self::Previews | Self::Watches | Self::Lists | Self::Status | Self::Hashes => {
+                CALL_SERVICE
+            }
         })
     }
 
@@ -163,6 +161,10 @@ impl Attack {
         fn same(message: impl Serialize) -> Box<dyn Fn(u64) -> Bytes> {
             let bytes = encode(&message).expect("a message");
             Box::new(move |_| bytes.clone())
+        }
+        fn read<C: Call>(request: C) -> Box<dyn Fn(u64) -> Bytes> {
+            let body = encode_body(&request).expect("a request");
+            same(CallsRequest::Call { name: C::NAME.to_owned(), body })
         }
         fn in_turns(commands: &[Command]) -> Box<dyn Fn(u64) -> Bytes> {
             let (commands, blank): (Vec<_>, _) = (
@@ -237,19 +239,15 @@ impl Attack {
             Self::LargeUndos => {
                 in_turns(&[Command::Revert { of: Revision(1), changes: empty(3 * PARTS) }])
             }
-            Self::Watches => same(BrowseRequest::Watch {
-                request: WatchRequest {
-                    from: Some(Revision(1)),
-                    max: 1_000,
-                    wait_ms: 0,
-                    ..WatchRequest::default()
-                },
+            Self::Watches => read(WatchRequest {
+                from: Some(Revision(1)),
+                max: 1_000,
+                wait_ms: 0,
+                ..WatchRequest::default()
             }),
             Self::Previews => {
                 let commands = vec![encode_command(&default).expect("a command"); 8];
-                same(AdminRequest::Preview {
-                    request: PreviewRequest { commands, without_impact: false, at_least: None },
-                })
+                read(PreviewRequest { commands, without_impact: false, at_least: None })
             }
             Self::Lists => {
                 let list = List::Stores {
@@ -266,10 +264,10 @@ impl Attack {
                     anchor: Default::default(),
                     limit: 1_000,
                 };
-                same(BrowseRequest::List { query, at: At::Linearizable })
+                read(ListRequest::new(query, At::Linearizable))
             }
-            Self::Status => same(ClusterRequest::Status { hashes: false }),
-            Self::Hashes => same(ClusterRequest::Status { hashes: true }),
+            Self::Status => read(StatusRequest::new(false)),
+            Self::Hashes => read(StatusRequest::new(true)),
         }
     }
 }

@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 use bailiwick_client::{Client, ClientConfig, Credential, new_request_id};
 use bailiwick_model::ids::{RequestId, Revision, Tick};
 use bailiwick_model::limits::REQUEST_KEPT_MS;
+use bailiwick_rpc::accept::Stats;
 use bailiwick_rpc::api::*;
 use bailiwick_rpc::call::*;
 use bailiwick_rpc::certs::Authority;
@@ -16,7 +17,7 @@ use bailiwick_rpc::codec::decode;
 use bailiwick_rpc::identity::CallerIdentity;
 use bailiwick_rpc::net::{Net, Tcp};
 use bailiwick_rpc::preface::{ClientHello, Refusal, RefusalCode};
-use bailiwick_rpc::server::{Connection, Handler, Limits, NodeName, Stats, serve_connections};
+use bailiwick_rpc::server::{Connection, Handler, Limits, NodeName, serve_connections};
 use bailiwick_rpc::services::{Admin, Calls, Check, Cluster};
 use bailiwick_rpc::tls::{CallerTls, KeyFiles, NodeFiles};
 use bailiwick_rpc::token::Token;
@@ -422,25 +423,9 @@ impl Admin for Mind {
             | Mood::Overloaded => Ok(self.apply(request.request_id)),
         }
     }
-
-    async fn outcome(self, _: Context, _: RequestId) -> Result<OutcomeReply, ApiError> {
-        unasked()
-    }
-
-    async fn preview(self, _: Context, _: PreviewRequest) -> Result<PreviewReply, ApiError> {
-        unasked()
-    }
-
-    async fn inverse(self, _: Context, _: Revision) -> Result<ByteBuf, ApiError> {
-        unasked()
-    }
 }
 
 impl Cluster for Mind {
-    async fn status(self, _: Context, _: bool) -> Result<ClusterStatus, ApiError> {
-        unasked()
-    }
-
     async fn node(self, _: Context, _: bool) -> Result<NodeStatus, ApiError> {
         if self.mood().await? == Mood::HidesStatus {
             std::future::pending::<()>().await;

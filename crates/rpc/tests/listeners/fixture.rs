@@ -7,13 +7,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, SystemTime};
 
+use bailiwick_rpc::accept::Stats;
 use bailiwick_rpc::certs::{Authority, Issued};
 use bailiwick_rpc::codec::context_within;
 use bailiwick_rpc::connect::{ConnectError, Connected, connect};
 use bailiwick_rpc::identity::{CallerIdentity, PeerIdentity};
 use bailiwick_rpc::net::{Net, Tcp};
 use bailiwick_rpc::preface::{ClientHello, Refusal, RefusalCode};
-use bailiwick_rpc::server::{Connection, Handler, Limits, NodeName, Stats, serve_connections};
+use bailiwick_rpc::server::{Connection, Handler, Limits, NodeName, serve_connections};
 use bailiwick_rpc::tls::{
     CallerTls, KeyFiles, NodeFiles, PeerTls, ServerTls, caller_client_config, server_name_of,
 };

@@ -8,10 +8,9 @@ pub(crate) mod testing;
 use std::sync::Arc;
 
 use bailiwick_pdp::Error;
-use bailiwick_policy::ids::{RequestId, Revision};
 use bailiwick_policy::version::RULES;
 use bailiwick_rpc::api::*;
-use bailiwick_rpc::call::*;
+use bailiwick_rpc::call::CALL_SERVICE;
 use bailiwick_rpc::identity::{CallerIdentity, Source};
 use bailiwick_rpc::preface::{ClientHello, Refusal, RefusalCode};
 use bailiwick_rpc::server::{Connection, Handler};
@@ -167,25 +166,9 @@ impl Admin for Adapter {
     ) -> Result<SubmitReply, ApiError> {
         Ok(self.service.submit(&self.caller, request, context.deadline).await?)
     }
-
-    async fn outcome(self, _: Context, request_id: RequestId) -> Result<OutcomeReply, ApiError> {
-        Ok(self.service.read(&self.caller, OutcomeRequest::new(request_id)).await?)
-    }
-
-    async fn preview(self, _: Context, request: PreviewRequest) -> Result<PreviewReply, ApiError> {
-        Ok(self.service.read(&self.caller, request).await?)
-    }
-
-    async fn inverse(self, _: Context, of: Revision) -> Result<ByteBuf, ApiError> {
-        Ok(self.service.read(&self.caller, InverseRequest::new(of)).await?)
-    }
 }
 
 impl Cluster for Adapter {
-    async fn status(self, _: Context, hashes: bool) -> Result<ClusterStatus, ApiError> {
-        Ok(self.service.cluster_status(&self.caller, hashes).await?)
-    }
-
     async fn node(self, _: Context, hashes: bool) -> Result<NodeStatus, ApiError> {
         Ok(self.service.node_status(&self.caller, hashes).await?)
     }

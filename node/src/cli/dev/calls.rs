@@ -15,7 +15,7 @@ use bailiwick_rpc::codec::{context_within, decode};
 use bailiwick_rpc::connect::{ConnectError, connect};
 use bailiwick_rpc::net::Tcp;
 use bailiwick_rpc::preface::ClientHello;
-use bailiwick_rpc::services::CallsClient;
+use bailiwick_rpc::services::{AdminClient, CallsClient, CheckClient, ClusterClient};
 use bailiwick_rpc::tls::{KeyFiles, caller_client_config, server_name_of};
 use bailiwick_rpc::token::Token;
 use serde::Deserialize;

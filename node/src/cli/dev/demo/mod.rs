@@ -19,7 +19,7 @@ use bailiwick_pdp::freshness::wall_clock;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{OrgCode, Tick};
 use bailiwick_policy::object::ApplicationType;
-use bailiwick_rpc::api::AdminClient;
+use bailiwick_rpc::services::AdminClient;
 use futures::{StreamExt, TryStreamExt, stream};
 
 pub(super) use traffic::send_traffic;

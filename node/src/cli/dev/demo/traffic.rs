@@ -3,8 +3,9 @@
 use std::f64::consts::TAU;
 use std::time::Duration;
 
-use bailiwick_rpc::api::{CheckClient, CheckContext, CheckRequest};
+use bailiwick_rpc::api::{CheckContext, CheckRequest};
 use bailiwick_rpc::codec::context_within;
+use bailiwick_rpc::services::CheckClient;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use tokio::time::{Instant, MissedTickBehavior, interval, timeout};

@@ -3,8 +3,9 @@
 
 use std::time::{Duration, Instant};
 
-use bailiwick_rpc::api::{AdminClient, SubmitReply};
+use bailiwick_rpc::api::SubmitReply;
 use bailiwick_rpc::codec::context_within;
+use bailiwick_rpc::services::AdminClient;
 use futures::future::join_all;
 
 use super::report::Row;
