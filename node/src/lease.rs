@@ -15,7 +15,7 @@ use bailiwick_policy::report::fleet::Machine;
 use bailiwick_policy::report::projection::Part;
 use bailiwick_policy::state::State;
 use bailiwick_policy::usage;
-use bailiwick_policy::version::ClusterVersion;
+use bailiwick_policy::version::{ClusterVersion, WRITABLE_MIN};
 use bailiwick_rpc::api::Denial;
 use bailiwick_rpc::signed::Signed;
 use bailiwick_storage::codec::strict;
@@ -148,7 +148,7 @@ impl Poll {
     /// a copy, and misses all later changes.
     pub fn is_outdated(&self) -> bool {
         // The poll that confirms a deletion states nothing else.
-        !self.has_deleted_copy && self.version < Some(ClusterVersion::V5)
+        !self.has_deleted_copy && self.version < Some(WRITABLE_MIN)
     }
 
     /// The lease on the follower's disk, if it is known. Only that one outlasts a restart.

@@ -1,13 +1,10 @@
 //! Decides from their prefaces whether two nodes can work together. Both ends of a connection apply
 //! the same rule, so its messages name the nodes by ID.
 
-use bailiwick_model::version::{ClusterVersion, VersionRange};
+use bailiwick_model::version::{ClusterVersion, VersionRange, WRITABLE_MIN};
 use serde::{Deserialize, Serialize};
 
 use crate::preface::{Refusal, RefusalCode};
-
-/// The cluster version to which a leader raises every older cluster, without asking its members.
-const REQUIRED: ClusterVersion = ClusterVersion::V5;
 
 /// What a node states about cluster versions in its preface.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -29,10 +26,10 @@ impl PeerVersions {
     pub fn check(
         self,
         (local, remote): (u64, u64),
-        _rules: u32,
         versions: Option<Self>,
     ) -> Result<VersionRange, Refusal> {
-        let Some(theirs) = versions.filter(|theirs| theirs.supports.max >= REQUIRED) else {
+        // A leader raises an older cluster without asking its members.
+        let Some(theirs) = versions.filter(|theirs| theirs.supports.max >= WRITABLE_MIN) else {
             return Err(too_old(remote));
         };
 
@@ -47,7 +44,7 @@ impl PeerVersions {
 
 fn too_old(node: u64) -> Refusal {
     let message = format!(
-        "node {node} does not support cluster version {REQUIRED}: upgrade that node to 0.1.4 \
+        "node {node} does not support cluster version {WRITABLE_MIN}: upgrade that node to 0.1.4 \
          (9dcfe096) first, or stop all nodes cleanly and start them all on the new build"
     );
     Refusal::new(RefusalCode::VERSION, message)
@@ -79,8 +76,8 @@ mod tests {
 
     /// Checks node 1 against node 2, and asserts that node 2 comes to the same result.
     fn check(first: PeerVersions, second: PeerVersions) -> Result<(), Refusal> {
-        let result = first.check((1, 2), 99, Some(second)).map(drop);
-        assert_eq!(second.check((2, 1), 0, Some(first)).map(drop), result);
+        let result = first.check((1, 2), Some(second)).map(drop);
+        assert_eq!(second.check((2, 1), Some(first)).map(drop), result);
         result
     }
 
@@ -88,7 +85,7 @@ mod tests {
     fn a_node_without_version_5_is_refused_whatever_the_cluster_version() {
         for current in [None, Some(1), Some(4), Some(5)] {
             for older in [None, Some(node(1, 4, None)), Some(node(1, 4, Some(1)))] {
-                let refusal = node(1, 5, current).check((1, 3), 15, older).unwrap_err();
+                let refusal = node(1, 5, current).check((1, 3), older).unwrap_err();
                 assert!(refusal.code.is_incompatibility());
                 assert!(refusal.message.starts_with("node 3 "), "{refusal}");
                 assert!(refusal.message.contains("0.1.4 (9dcfe096) first"), "{refusal}");

@@ -242,8 +242,6 @@ impl RefusalCode {
     pub const PREFACE: Self = Self(std::borrow::Cow::Borrowed("preface"));
     /// The two sides have no protocol version in common.
     pub const PROTOCOL: Self = Self(std::borrow::Cow::Borrowed("protocol"));
-    /// Sent only by nodes that predate cluster versions.
-    pub const RULES: Self = Self(std::borrow::Cow::Borrowed("rules"));
     /// One of two nodes does not support the cluster version.
     pub const VERSION: Self = Self(std::borrow::Cow::Borrowed("version"));
     /// A node has a different data directory than before.
@@ -269,7 +267,7 @@ impl RefusalCode {
 
     /// Whether one of two nodes needs another build.
     pub fn is_incompatibility(&self) -> bool {
-        *self == Self::RULES || *self == Self::VERSION
+        *self == Self::VERSION
     }
 
     /// Whether the refusal is transient: another node, or a later attempt, may succeed.

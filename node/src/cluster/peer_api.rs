@@ -95,8 +95,7 @@ impl Handler<PeerIdentity> for PeerApi {
         let own = incarnation(&self.cluster.views.load());
         let peers = &self.cluster.consensus.peers;
         ensure_same_incarnation(own, who.node, hello.incarnation)?;
-        let supports =
-            peers.admission().check(peers.versions(), who.node, hello.rules, hello.versions)?;
+        let supports = peers.admission().check(peers.versions(), who.node, hello.versions)?;
         self.ensure_not_known_clone(who.node, hello)?;
 
         // `serve` verifies that a restarted node is not a clone. Without a leader that is skipped,

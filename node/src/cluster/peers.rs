@@ -383,7 +383,7 @@ impl Peers {
         if versions.current > Some(link.supports.max) {
             link.discard();
             let theirs = PeerVersions { supports: link.supports, current: None };
-            self.admission().check(versions, node, RULES, Some(theirs)).map_err(|refusal| {
+            self.admission().check(versions, node, Some(theirs)).map_err(|refusal| {
                 PeerError::Connect(ConnectError::Refused { addr: addr.to_owned(), refusal }.into())
             })?;
         }
@@ -432,8 +432,7 @@ impl Peers {
             connected => connected?,
         };
         let theirs = &connected.hello;
-        let supports =
-            admission.check(versions, node, theirs.rules, theirs.versions).map_err(refused)?;
+        let supports = admission.check(versions, node, theirs.versions).map_err(refused)?;
 
         // The peer has compared the incarnations, unless this node has no state yet. In that case
         // nothing is recorded, since the state that it later gets may be another cluster's.

@@ -16,10 +16,6 @@ pub struct Build {
 }
 
 impl Build {
-    /// A build that predates cluster versions.
-    pub const UNVERSIONED: Self =
-        Self { version: None, commit: None, supports: VersionRange::UNVERSIONED };
-
     /// The running binary. `commit` is empty if the build script could not determine it.
     pub fn current(commit: &str) -> Self {
         Self {

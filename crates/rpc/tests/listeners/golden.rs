@@ -41,9 +41,8 @@ fn the_prefaces_of_older_nodes_are_refused_with_the_upgrade_step() {
         assert_eq!(hello.agree(), Ok(1));
 
         let accepted = read_accepted(name);
-        for (rules, theirs) in [(hello.rules, hello.versions), (accepted.rules, accepted.versions)]
-        {
-            let refusal = own.check((2, 1), rules, theirs).unwrap_err();
+        for theirs in [hello.versions, accepted.versions] {
+            let refusal = own.check((2, 1), theirs).unwrap_err();
             assert!(refusal.message.contains("9dcfe096"), "{name}: {refusal}");
         }
     }

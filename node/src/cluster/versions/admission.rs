@@ -34,15 +34,14 @@ impl PeerAdmission {
         Self { id, peers: Mutex::default() }
     }
 
-    /// Checks the `rules` and `versions` in a node's preface. Returns the range that it supports.
+    /// Checks the `versions` in a node's preface. Returns the range that it supports.
     pub fn check(
         &self,
         own: PeerVersions,
         node: u64,
-        rules: u32,
         versions: Option<PeerVersions>,
     ) -> Result<VersionRange, Refusal> {
-        let result = own.check((self.id, node), rules, versions);
+        let result = own.check((self.id, node), versions);
         match &result {
             Ok(range) => drop(self.peers.lock().insert(node, Admission::Accepted(*range))),
             Err(refusal) => drop(self.record_refusal(node, refusal)),
@@ -96,7 +95,6 @@ impl PeerAdmission {
 
 #[cfg(test)]
 mod tests {
-    use bailiwick_policy::plan::RULES;
     use tokio::time::advance;
 
     use super::*;
@@ -105,7 +103,7 @@ mod tests {
     async fn a_refused_node_is_logged_at_intervals_and_raises_an_alarm_while_it_retries() {
         let (admission, own) =
             (PeerAdmission::new(1), PeerVersions::of_state(Some(ClusterVersion::V5)));
-        let refusal = admission.check(own, 3, RULES, None).unwrap_err();
+        let refusal = admission.check(own, 3, None).unwrap_err();
         assert_eq!(admission.alarms(), [format!("incompatible build: {refusal}")]);
         advance(LOG_INTERVAL / 2).await;
         assert_eq!(admission.alarms(), [""; 0], "the node has stopped");
@@ -114,7 +112,7 @@ mod tests {
         assert!(admission.record_refusal(3, &refusal));
         assert!(admission.newest_versions().is_empty());
 
-        admission.check(own, 3, 0, Some(own)).unwrap();
+        admission.check(own, 3, Some(own)).unwrap();
         assert_eq!(admission.alarms(), [""; 0], "the node runs a new build");
         assert_eq!(admission.newest_versions(), [(3, own.supports.max)].into());
     }
