@@ -71,7 +71,6 @@ pub(super) fn faults_of(state: &State, command: &Command) -> Vec<RowFault> {
     }
 }
 
-/// Describes an unknown parent. Released clients recognise this error by the words "there is no".
 fn missing_parent(noun: &str, parent: impl std::fmt::Display) -> String {
     format!("there is no {noun} `{parent}`")
 }

@@ -1,8 +1,8 @@
 //! The actions that a subject or a user group has through action tables and rules, with their
 //! conditions.
 //!
-//! Rules are listed only on request. A released console would take one for a row of a table, and
-//! offer to edit that row.
+//! Rules are listed only on request. A client that expects rows of tables would offer to edit a
+//! rule as one.
 
 mod places;
 

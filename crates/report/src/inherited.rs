@@ -1,5 +1,5 @@
-//! The permission sets that a user inherits from user groups, with the group of each. The released
-//! reports `whoami` and `what_can` include these sets, but cannot name their source.
+//! The permission sets that a user inherits from user groups, with the group of each. The reports
+//! `whoami` and `what_can` include these sets, but cannot name their source.
 
 use bailiwick_model::object::User;
 pub use bailiwick_model::report::list::InheritedSet;

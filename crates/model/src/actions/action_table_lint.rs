@@ -1,4 +1,4 @@
-//! Finds the rows of an action table that permit more than they appear to. Previews, `lint` and an
+//! Finds the rows of an action table that permit more than they appear to. Previews, lint and an
 //! alarm report them.
 
 use std::fmt;

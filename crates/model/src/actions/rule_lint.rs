@@ -1,4 +1,4 @@
-//! Finds the rules whose limits are weaker than they appear. Previews and `lint` report them.
+//! Finds the rules whose limits are weaker than they appear. Previews and the lint report them.
 
 mod gaps;
 

@@ -1,5 +1,5 @@
-//! The properties of the released commands. Their names, organisations, approval and nesting are
-//! rules of cluster version 1, and must not change.
+//! The properties of the variants of `Command`. Their names, organisations, approval and nesting
+//! are rules of cluster version 1, and must not change.
 
 use super::Edit::{Additive, Exact, Replacing};
 use super::Urgency::{Growth, Ordinary, Urgent};

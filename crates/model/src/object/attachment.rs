@@ -1,6 +1,5 @@
-//! Attachments: data that belongs to an object, but is stored beside it, because the object's type
-//! is released and cannot gain a field. Storage, the audit log, undo and proposals handle an
-//! attachment like any other object.
+//! Attachments: data that belongs to an object, but is stored beside it under its own ID.
+//! Storage, the audit log, undo and proposals handle an attachment like any other object.
 
 use std::collections::BTreeSet;
 use std::fmt;

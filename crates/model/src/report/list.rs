@@ -74,8 +74,8 @@ pub enum List {
     },
     /// Users of the org. The text also finds a user by address.
     Users,
-    /// Ordinary members of a user group. Released clients write this list back without places,
-    /// so it must not have placed members.
+    /// Ordinary members of a user group. Clients write this list back without places, so it
+    /// must not have placed members.
     Members {
         group: UserGroupId,
     },

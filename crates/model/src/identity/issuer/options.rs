@@ -1,5 +1,5 @@
-//! The options of issuers. [`Issuer`] is released and cannot gain fields, so the options of all
-//! issuers are one attachment of the organisation's settings.
+//! The options of issuers. Those of all issuers are stored as one attachment of the organisation's
+//! settings.
 
 use std::collections::BTreeMap;
 use std::fmt;

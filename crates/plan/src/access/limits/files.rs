@@ -13,8 +13,8 @@ use bailiwick_model::state::OrgState;
 use super::check_not_derived;
 use crate::draft::Draft;
 
-/// Returns the changes of a file with their rules as written. A released client compares its file
-/// with the stored rules, so its changes can have derived exceptions.
+/// Returns the changes of a file with their rules as written. Changes that were computed from the
+/// stored rules, such as those of an old pending proposal, can have derived exceptions.
 pub(crate) fn as_written(org: &OrgState, changes: &[Delta]) -> Result<Vec<Delta>, Rejection> {
     let mut changes = changes.to_vec();
     for change in &mut changes {

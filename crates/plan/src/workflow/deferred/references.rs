@@ -159,7 +159,7 @@ fn of_mutation(mutation: &Mutation) -> References {
     }
 }
 
-/// `Command` is released, so the last arm cannot miss a new reference.
+/// New commands are variants of `Mutation`, so the last arm cannot miss a new reference.
 fn of_command(command: &Command) -> References {
     use BundleKind::{AccessControl, PermissionSet, Role, UserGroup};
     match command {

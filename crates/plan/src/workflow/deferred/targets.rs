@@ -97,7 +97,7 @@ impl Finder<'_> {
         }
     }
 
-    /// `Command` is released, so the last arm cannot miss a new one.
+    /// New commands are variants of `Mutation`, so the last arm cannot miss one.
     fn of_command(&self, command: &Command) -> Vec<ObjectId> {
         let org = || self.org.org.org.clone();
         match command {
