@@ -220,8 +220,8 @@ async fn a_zone_admin_gets_the_denials_of_their_own_stores_and_users_with_revisi
 
     let later = DenialsRequest { since: Some(Tick(u64::MAX)), ..request.clone() };
     assert_eq!(fixture.service.read(&admin, later).await.unwrap().rows, []);
-    let without_places =
-        fixture.service.read(&fixture.operator, DeniesRequest::from(request)).await.unwrap();
+    let whole_org = DeniesRequest { org: request.org, ..DeniesRequest::default() };
+    let without_places = fixture.service.read(&fixture.operator, whole_org).await.unwrap();
     assert_eq!(without_places.rows.len(), 5, "both rows of `user:kit` are one");
 }
 
@@ -268,11 +268,9 @@ async fn both_lists_of_who_can_include_a_user_who_is_permitted_at_one_store() {
         context: CheckContext { place: Some("org".to_owned()), ..CheckContext::default() },
         ..HoldersRequest::default()
     };
-    let all = fixture
-        .service
-        .read(&fixture.operator, WhoCanRequest::from(request.clone()))
-        .await
-        .unwrap();
+    let HoldersRequest { org, action, resource, context, kind, cursor, max, at } = request.clone();
+    let who_can = WhoCanRequest { org, action, resource, context, kind, cursor, max, at };
+    let all = fixture.service.read(&fixture.operator, who_can).await.unwrap();
     let rows: Vec<_> = all.rows.iter().map(|row| (&*row.subject, row.places.join(" "))).collect();
     let expected = [("user:ann", ""), ("user:kit", "store:n1"), ("user:sid", "store:s1")];
     assert_eq!(rows, expected.map(|(subject, places)| (subject, places.to_owned())));

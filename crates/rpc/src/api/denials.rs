@@ -65,22 +65,9 @@ pub struct Denial {
     pub revision: Option<Revision>,
 }
 
-impl From<DenialsRequest> for DeniesRequest {
-    fn from(DenialsRequest { org, text, max, observed, .. }: DenialsRequest) -> Self {
-        Self { org, text, max, observed }
-    }
-}
-
 impl From<DeniesRequest> for DenialsRequest {
     fn from(DeniesRequest { org, text, max, observed }: DeniesRequest) -> Self {
         Self { org, text, max, observed, since: None }
-    }
-}
-
-impl From<DeniesReply> for DenialsReply {
-    fn from(DeniesReply { rows, answered_by, silent, since, dropped }: DeniesReply) -> Self {
-        let rows = rows.into_iter().map(Into::into).collect();
-        Self { rows, answered_by, silent, since, dropped, visible_only: false }
     }
 }
 
@@ -88,14 +75,6 @@ impl From<DenialsReply> for DeniesReply {
     fn from(DenialsReply { rows, answered_by, silent, since, dropped, .. }: DenialsReply) -> Self {
         let rows = rows.into_iter().map(Into::into).collect();
         Self { rows, answered_by, silent, since, dropped }
-    }
-}
-
-impl From<DenyRow> for Denial {
-    fn from(row: DenyRow) -> Self {
-        let DenyRow { subject, method, path, reason, observed, count, first, last } = row;
-        let (place, revision) = (None, None);
-        Self { subject, method, path, place, reason, observed, count, first, last, revision }
     }
 }
 

@@ -53,13 +53,6 @@ impl From<WhoCanRequest> for HoldersRequest {
     }
 }
 
-impl From<HoldersRequest> for WhoCanRequest {
-    fn from(request: HoldersRequest) -> Self {
-        let HoldersRequest { org, action, resource, context, kind, cursor, max, at } = request;
-        Self { org, action, resource, context, kind, cursor, max, at }
-    }
-}
-
 impl From<HoldersReply> for WhoCanReply {
     fn from(reply: HoldersReply) -> Self {
         let row = |Holder { subject, reason, obligations, places, would_deny, .. }| AbleRow {
@@ -71,21 +64,5 @@ impl From<HoldersReply> for WhoCanReply {
         };
         let HoldersReply { rows, next, totals, revision, staleness_ms, .. } = reply;
         Self { rows: rows.into_iter().map(row).collect(), next, totals, revision, staleness_ms }
-    }
-}
-
-impl From<WhoCanReply> for HoldersReply {
-    fn from(reply: WhoCanReply) -> Self {
-        let row = |AbleRow { subject, reason, obligations, places, would_deny }| Holder {
-            subject,
-            reason,
-            obligations,
-            places,
-            would_deny,
-            ..Holder::default()
-        };
-        let WhoCanReply { rows, next, totals, revision, staleness_ms } = reply;
-        let rows = rows.into_iter().map(row).collect();
-        Self { rows, next, totals, visible_only: false, revision, staleness_ms }
     }
 }

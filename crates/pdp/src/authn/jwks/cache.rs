@@ -13,7 +13,7 @@ use serde::de::DeserializeOwned;
 use super::Set;
 use super::fetch::Discovery;
 
-/// The keys, by the URL that served them. Released builds read this file too.
+/// The keys, by the URL that served them. The preceding release reads this file too.
 const KEYS_FILE: &str = "issuer-keys.json";
 /// The discovery documents, by their URL.
 const DISCOVERY_FILE: &str = "issuer-discovery.json";
