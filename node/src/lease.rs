@@ -144,11 +144,11 @@ pub struct Packed {
 }
 
 impl Poll {
-    /// Whether the follower is too old to decode every object that a copy can have. It refuses such
-    /// a copy, and misses all later changes.
-    pub fn is_outdated(&self) -> bool {
+    /// Whether the follower is too old to decode every object that a copy can have at this cluster
+    /// version, or after the automatic raise. It refuses such a copy, and misses all later changes.
+    pub fn is_outdated(&self, cluster: ClusterVersion) -> bool {
         // The poll that confirms a deletion states nothing else.
-        !self.has_deleted_copy && self.version < Some(WRITABLE_MIN)
+        !self.has_deleted_copy && self.version < Some(cluster.max(WRITABLE_MIN))
     }
 
     /// The lease on the follower's disk, if it is known. Only that one outlasts a restart.

@@ -186,7 +186,7 @@ impl Service {
         contact.revision = self.confirmed_revision(&id, poll);
         contact.offline_seconds = held_period.max(saved_period);
         contact.problem = poll.problem.as_deref().map(printable);
-        contact.is_outdated = poll.is_outdated();
+        contact.is_outdated = poll.is_outdated(self.0.views.policy().state.cluster_version);
         contact.machine = poll.machine.clone();
         contact.machine.build = poll.machine.build.as_deref().map(printable);
 
