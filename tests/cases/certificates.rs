@@ -8,7 +8,7 @@ use bailiwick_node::cluster::wire;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::object::{CredentialKind, Secret};
 use bailiwick_rpc::api::{
-    ApiError, AuditQuery, DeniesRequest, MemberChange, MemberChangeRequest, NodeStatus,
+    ApiError, AuditQuery, DenialsRequest, MemberChange, MemberChangeRequest, NodeStatus,
     UsageRequest,
 };
 use bailiwick_rpc::certs::Authority;
@@ -253,7 +253,7 @@ async fn a_node_that_was_removed_learns_nothing_and_has_no_say() {
             && status.error.is_some_and(|why| why.contains("node 4 was removed"))
     );
     for (topic, question) in [
-        ("denies", wire::encode(&DeniesRequest::default())),
+        ("denies", wire::encode(&DenialsRequest::default())),
         ("usage", wire::encode(&UsageRequest::default())),
     ] {
         let answer = removed

@@ -89,7 +89,6 @@ impl Client {
 /// Whether a node answers at once, apart from a short wait for other nodes.
 fn asks_other_nodes(request: &dyn Any) -> bool {
     request.is::<OutcomeRequest>()
-        || request.is::<DeniesRequest>()
         || request.is::<StatusRequest>()
         || request.is::<VersionsRequest>()
         || request.is::<MemberRef>()

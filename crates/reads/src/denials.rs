@@ -2,7 +2,7 @@
 
 use bailiwick_pdp::{Error, deny_feed};
 use bailiwick_policy::report::history::sees_denial;
-use bailiwick_rpc::api::{Denial, DenialsReply, DenialsRequest, DeniesReply, DeniesRequest};
+use bailiwick_rpc::api::{Denial, DenialsReply, DenialsRequest};
 
 use crate::{Context, Read};
 
@@ -13,22 +13,6 @@ impl Read for DenialsRequest {
     async fn serve(self, cx: Context) -> Result<DenialsReply, Error> {
         denials(cx, self).await
     }
-}
-
-impl Read for DeniesRequest {
-    async fn serve(self, cx: Context) -> Result<DeniesReply, Error> {
-        denies(cx, self).await
-    }
-}
-
-/// The denials of a whole organisation, without their places and revisions.
-async fn denies(cx: Context, request: DeniesRequest) -> Result<DeniesReply, Error> {
-    let org = Some(cx.caller().resolve_whole_org(request.org.clone())?);
-    let max = request.max;
-    let request = DenialsRequest { org, ..request.into() };
-    let mut replies = cx.denials(request, None).await?;
-    replies.iter_mut().flat_map(|reply| &mut reply.rows).for_each(|row| row.place = None);
-    Ok(deny_feed::merge(replies, max).into())
 }
 
 async fn denials(cx: Context, request: DenialsRequest) -> Result<DenialsReply, Error> {

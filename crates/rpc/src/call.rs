@@ -38,7 +38,6 @@ macro_rules! with_calls {
                 "decision_history": DecisionHistoryRequest => DecisionHistoryReply,
                 "deferred_preview": DeferredPreviewRequest => DeferredPreviewReply,
                 "denials": DenialsRequest => DenialsReply,
-                "denies": DeniesRequest => DeniesReply,
                 "diff": DiffRequest => DiffReply,
                 "directories": DirectoriesRequest => DirectoriesReply,
                 "effective_scopes": ScopesRequest => ScopesReply,

@@ -236,60 +236,6 @@ pub struct DiffReply {
     pub to: Revision,
 }
 
-/// Selects recent denials.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[serde(default)]
-pub struct DeniesRequest {
-    /// The organisation. Defaults to the caller's.
-    pub org: Option<OrgCode>,
-    /// Text in the method, subject, path or reason, in any case. An empty text matches all.
-    pub text: String,
-    /// The maximum number of rows. 0 requests as many as a reply can have.
-    pub max: usize,
-    /// Selects only requests that observe mode permitted, or only enforced denials. Defaults to
-    /// both.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub observed: Option<bool>,
-}
-
-/// Identical requests that were denied, or that only observe mode permitted.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[serde(default)]
-pub struct DenyRow {
-    /// The subject, as `type:id`.
-    pub subject: String,
-    /// The HTTP method or another action.
-    pub method: String,
-    /// The requested path or resource.
-    pub path: String,
-    /// The reason code of the denial.
-    pub reason: String,
-    /// Whether the requests were permitted because the access group is in observe mode.
-    pub observed: bool,
-    /// The number of requests.
-    pub count: u64,
-    /// The time of the first request, by the clock of its node.
-    pub first: Tick,
-    /// The time of the last request.
-    pub last: Tick,
-}
-
-/// Recent denials, merged from all nodes.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[serde(default)]
-pub struct DeniesReply {
-    /// The denials, the most recent first.
-    pub rows: Vec<DenyRow>,
-    /// The nodes whose denials are included.
-    pub answered_by: Vec<u64>,
-    /// The nodes that did not respond.
-    pub silent: Vec<u64>,
-    /// The time since which all responding nodes have recorded denials.
-    pub since: Tick,
-    /// The number of denials that the nodes dropped, because their buffers were full.
-    pub dropped: u64,
-}
-
 /// A request to derive an access group from recorded calls.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]

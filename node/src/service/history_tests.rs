@@ -220,9 +220,6 @@ async fn a_zone_admin_gets_the_denials_of_their_own_stores_and_users_with_revisi
 
     let later = DenialsRequest { since: Some(Tick(u64::MAX)), ..request.clone() };
     assert_eq!(fixture.service.read(&admin, later).await.unwrap().rows, []);
-    let whole_org = DeniesRequest { org: request.org, ..DeniesRequest::default() };
-    let without_places = fixture.service.read(&fixture.operator, whole_org).await.unwrap();
-    assert_eq!(without_places.rows.len(), 5, "both rows of `user:kit` are one");
 }
 
 #[tokio::test]

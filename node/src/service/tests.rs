@@ -23,7 +23,7 @@ use tokio::sync::Semaphore;
 use super::testing::{Fixture, Key, QUOTAS};
 use super::*;
 
-const BROWSE: [&str; 39] = [
+const BROWSE: [&str; 38] = [
     "preview",
     "validate_rows",
     "inverse",
@@ -36,7 +36,6 @@ const BROWSE: [&str; 39] = [
     "audit_feed",
     "object_history",
     "diff",
-    "denies",
     "suggest",
     "lint",
     "who_can",
@@ -180,7 +179,6 @@ async fn call_all(
                 .await
                 .err(),
         ),
-        ("denies", service.read(caller, DeniesRequest::default()).await.err()),
         ("suggest", service.read(caller, SuggestRequest::default()).await.err()),
         ("lint", service.read(caller, LintRequest::new(org)).await.err()),
         ("who_can", service.read(caller, WhoCanRequest::default()).await.err()),

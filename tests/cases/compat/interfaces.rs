@@ -13,7 +13,7 @@ use super::programs;
 /// The methods that the release's client calls, other than `Call`.
 const METHODS: &str = "\
     Check CheckMany Explain Submit Outcome Preview Faults Inverse Whoami List Get Watch Audit \
-    AuditEntry Diff Denies Usage Suggest WhoCan WhatCan EffectiveScopes Holdings Lint Status Node \
+    AuditEntry Diff Usage Suggest WhoCan WhatCan EffectiveScopes Holdings Lint Status Node \
     ChangeMembers Backup Matrix Holders RevisionAt DecisionHistory CheckAssuming Denials Reviews \
     Review Rights Abilities Overview AuditFeed ObjectHistory VerifyAudit Attachments Directories \
     Select Schedules Report Upgrade Member Issuers SignIn Refresh SignOut";

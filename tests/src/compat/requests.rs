@@ -7,8 +7,7 @@ use bailiwick_client::{Client, new_request_id};
 use bailiwick_policy::ids::Revision;
 use bailiwick_rpc::api::{
     AbilitiesRequest, AssumedCheck, AssumedChecksRequest, At, AuditQuery, CheckManyRequest,
-    DeniesRequest, MemberRef, OverviewPart, OverviewRequest, RightsRequest, SchedulesRequest,
-    WhoCanRequest,
+    MemberRef, OverviewPart, OverviewRequest, RightsRequest, SchedulesRequest, WhoCanRequest,
 };
 use bailiwick_rpc::call::{HistoryStartRequest, InUse, OfflineAccessRequest, SummariesRequest};
 use base64::Engine;
@@ -136,7 +135,6 @@ async fn call_reports(client: &Client) {
     client.call(request).await.expect("subjects");
 
     client.audit(AuditQuery { org: org(), ..AuditQuery::default() }).await.expect("entries");
-    client.call(DeniesRequest { org: org(), ..DeniesRequest::default() }).await.expect("rows");
     client.call(SummariesRequest::new(org(), vec![Revision(60)])).await.expect("summaries");
 
     let request = SchedulesRequest { org: org(), id: None, at: At::default() };

@@ -3,8 +3,6 @@
 use bailiwick_model::ids::{OrgCode, Revision, Tick};
 use serde::{Deserialize, Serialize};
 
-use super::{DeniesReply, DeniesRequest, DenyRow};
-
 /// A request for the read `denials`.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
@@ -61,26 +59,6 @@ pub struct Denial {
     pub first: Tick,
     /// The time of the last denial.
     pub last: Tick,
-    /// The revision of the last denial. `None` if its node does not record revisions.
+    /// The revision of the last denial.
     pub revision: Option<Revision>,
-}
-
-impl From<DeniesRequest> for DenialsRequest {
-    fn from(DeniesRequest { org, text, max, observed }: DeniesRequest) -> Self {
-        Self { org, text, max, observed, since: None }
-    }
-}
-
-impl From<DenialsReply> for DeniesReply {
-    fn from(DenialsReply { rows, answered_by, silent, since, dropped, .. }: DenialsReply) -> Self {
-        let rows = rows.into_iter().map(Into::into).collect();
-        Self { rows, answered_by, silent, since, dropped }
-    }
-}
-
-impl From<Denial> for DenyRow {
-    fn from(row: Denial) -> Self {
-        let Denial { subject, method, path, reason, observed, count, first, last, .. } = row;
-        Self { subject, method, path, reason, observed, count, first, last }
-    }
 }

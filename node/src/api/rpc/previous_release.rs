@@ -88,7 +88,6 @@ methods! {
             DiffRequest::new(org, from, to);
         Lint(org: Option<OrgCode>) -> LintReply = LintRequest::new(org);
         EffectiveScopes(request: ScopesRequest) -> ScopesReply = request;
-        Denies(request: DeniesRequest) -> DeniesReply = request;
         Usage(request: UsageRequest) -> UsageReply = request;
         Suggest(request: SuggestRequest) -> SuggestReply = request;
         WhoCan(request: WhoCanRequest) -> WhoCanReply = request;
@@ -172,7 +171,6 @@ mod tests {
         let wrapped = [
             ("Preview", "preview", json!({"commands": []})),
             ("EffectiveScopes", "effective_scopes", ann.clone()),
-            ("Denies", "denies", acme.clone()),
             ("Usage", "usage", acme.clone()),
             ("Suggest", "suggest", acme.clone()),
             ("WhoCan", "who_can", call.clone()),
