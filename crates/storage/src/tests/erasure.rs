@@ -9,7 +9,7 @@ use bailiwick_model::outcome::AuditRow;
 use bailiwick_model::version::ClusterVersion;
 use openraft::storage::RaftSnapshotBuilder;
 
-use super::golden::golden;
+use super::golden::{golden, kept};
 use super::snapshots::{build, install, send};
 use super::*;
 use crate::codec::{Logged, decode_payload};
@@ -37,8 +37,12 @@ impl History {
         Self { disk, store, entries: Vec::new() }
     }
 
-    /// A user who was renamed and removed at cluster version 1, and then the upgrade.
     async fn new() -> Self {
+        Self::raised_to(ClusterVersion::V5).await
+    }
+
+    /// A user who was renamed and removed at cluster version 1, and then the raise to `version`.
+    async fn raised_to(version: ClusterVersion) -> Self {
         let mut history = Self::empty();
         history.commit(entry(0).payload).await;
         history.commit(entry(1).payload).await;
@@ -56,7 +60,7 @@ impl History {
         history
             .run("operator-1", Command::Remove { target: user("jzeb"), force: true }, None)
             .await;
-        let position = Position { id: EntryId(1), follows: None, version: ClusterVersion::V2 };
+        let position = Position { id: EntryId(1), follows: None, version };
         let upgrade = sample::effects_payload(&Effects { position, steps: Vec::new() });
         history.commit(EntryPayload::Normal(upgrade)).await;
         assert_eq!(view(&history.store).revision, Revision(9));
@@ -335,23 +339,27 @@ async fn forged_redactions_fail_verification_or_change_the_digest() {
 }
 
 #[tokio::test]
+async fn the_log_entry_of_an_erasure_has_no_personal_data() {
+    let history = History::erasing().await;
+    let EntryPayload::Normal(payload) = &history.entries.last().unwrap().payload else { panic!() };
+    assert_eq!(found(payload.bytes()), [""; 0]);
+}
+
+#[tokio::test]
 async fn the_stored_forms_never_change() {
-    let mut history = History::erasing().await;
+    // No planner writes an erasure of version 2 any more, so the recorded entry is replayed.
+    let payload = crate::Payload::from_bytes(kept("effects-v2-erasure").into());
+    let Ok(Logged::Effects(effects)) = decode_payload(&payload) else { panic!() };
+    golden("effects-v2-erasure", sample::effects_payload(&effects).bytes());
+    let mut history = History::raised_to(ClusterVersion::V2).await;
+    history.commit(EntryPayload::Normal(payload)).await;
+
     let job = history.unfinished().remove(0);
     assert_eq!(
         keys::redaction::decode(&golden("redaction-v1", &keys::redaction::value(&job))),
         Ok(job)
     );
     golden("redaction-v1-key", &keys::redaction::key(ERASURE));
-
-    let EntryPayload::Normal(payload) = &history.entries.last().unwrap().payload else { panic!() };
-    assert_eq!(found(payload.bytes()), [""; 0]);
-    let Ok(Logged::Effects(mut effects)) = decode_payload(payload) else { panic!() };
-    // The ID is random, and the outcome has a message.
-    (effects.position.id, effects.steps[0].recorded) = (EntryId(2), None);
-    let bytes = golden("effects-v2-erasure", sample::effects_payload(&effects).bytes());
-    let decoded = decode_payload(&crate::Payload::from_bytes(bytes.into()));
-    assert_eq!(decoded, Ok(Logged::Effects(effects)));
 
     history.finish().await;
     let value = golden("audit-v2-redacted", &history.value(9));

@@ -31,7 +31,7 @@ pub(super) fn golden(name: &str, written: &[u8]) -> Vec<u8> {
 }
 
 /// What an older version wrote, or this one.
-fn kept(name: &str) -> Vec<u8> {
+pub(super) fn kept(name: &str) -> Vec<u8> {
     let path = path(name);
     std::fs::read(&path)
         .unwrap_or_else(|e| panic!("{}: {e}; run with GOLDEN_ADD=1 to add it", path.display()))
