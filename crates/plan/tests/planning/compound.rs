@@ -32,7 +32,7 @@ fn the_parts_make_one_revision_that_can_be_undone() {
     assert_eq!(world.acme_state().users["new"].more().sets.len(), 1);
     world.ok(undo(&row));
     assert!(!world.acme_state().users.contains_key("new"));
-    assert!(world.acme_state().attachments.is_empty());
+    assert!(!world.has_attachments());
 }
 
 #[test]

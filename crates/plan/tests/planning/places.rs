@@ -22,6 +22,7 @@ fn concept(code: &str) -> ObjectId {
 #[test]
 fn ag_26_several_stores_need_a_default() {
     let mut world = World::orgs();
+    world.ok(create_group("Kiosk", &[]));
     assert_eq!(world.no(stores(&["a", "b"])), RejectionCode::DefaultGroupRequired);
     assert!(world.acme_state().stores.is_empty(), "a batch is taken whole or not at all");
     let done = world.ok(stores(&["a", "a"]));

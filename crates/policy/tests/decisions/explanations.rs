@@ -276,7 +276,7 @@ fn what_an_explanation_offers_can_be_commanded_and_permits() {
         }
     }
     assert!(followed > 100, "only {followed} remedies were offered");
-    let all = ["access-group edit", "allocate", "default", "resume"];
+    let all = ["access-group create", "access-group edit", "allocate", "default", "resume"];
     assert!(kinds.iter().copied().eq(all), "{kinds:?}");
 }
 
@@ -353,7 +353,9 @@ fn an_explanation_reads_as_lines() {
            cell      Points (Data): Read\n  \
            suggested fixes:\n    \
              set Points Data to Read+Write in group `custom` (affects 1 store)\n    \
-             allocate group `POS` to store `north-7` instead of `custom`"
+             allocate group `POS` to store `north-7` instead of `custom`\n    \
+             create group `custom with Points` as a copy of `custom` with Write on Points Data, \
+             and allocate it to store `north-7`"
     );
     assert_eq!(
         lines(Subject::Store("north-7"), "PUT", "/v2/points/1").lines().nth(1),

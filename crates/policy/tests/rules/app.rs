@@ -616,7 +616,11 @@ fn app_19_rotating_a_key_revokes_the_older_or_lets_them_overlap() {
     world.ok(rotate("crm", 63, None, Some(2 * HOUR)));
     assert_eq!(key(&world, "key-61").bounds.not_after, Some(Tick(at.0 + HOUR)));
     let row = world.ok_row(rotate("crm", 64, None, None));
-    assert_eq!(row.changes.len(), 4, "all that still let in are revoked in the one entry");
+    assert_eq!(
+        without_internal(&row.changes).len(),
+        4,
+        "all that still let in are revoked in the one entry"
+    );
     assert_eq!(world.no(undo(&row)), RejectionCode::NotUndoable);
 }
 

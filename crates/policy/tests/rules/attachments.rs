@@ -75,7 +75,7 @@ fn one_of_each() -> [(ObjectId, AttachmentValue); 5] {
 }
 
 fn values(state: &State) -> Vec<(ObjectId, AttachmentValue)> {
-    let all = state.orgs["acme"].attachments.iter();
+    let all = state.orgs["acme"].attachments.iter().filter(|it| !it.value.kind().is_internal());
     all.map(|it| (it.target.clone(), it.value.clone())).collect()
 }
 

@@ -114,7 +114,7 @@ proptest! {
 
             // Preview tells what executing does.
             let previewed = preview(&before.state, &step.actor, std::slice::from_ref(&step.command), Tick(world.now), false);
-            prop_assert_eq!(&previewed.changes, &executed.changes);
+            prop_assert_eq!(&previewed.changes, &without_internal(&executed.changes));
             let rejected = match &executed.outcome {
                 Outcome::Rejected(rejection) => Some((0, rejection.clone())),
                 Outcome::Committed { .. } => None,
@@ -227,7 +227,7 @@ proptest! {
         asked.reads = previewed.reads.clone();
         let mut state = world.state.clone();
         let executed = execute(&mut state, &asked);
-        prop_assert_eq!(&executed.changes, &previewed.changes);
+        prop_assert_eq!(&without_internal(&executed.changes), &previewed.changes);
         if !executed.changes.is_empty() {
             // A second change that was made from the same reading comes too late.
             let mut again = asked.clone();
@@ -253,7 +253,7 @@ proptest! {
                 rejected = Some((place, rejection));
                 break;
             }
-            changes.extend(executed.changes);
+            changes.extend(without_internal(&executed.changes));
         }
         prop_assert_eq!(previewed.rejected, rejected);
         prop_assert_eq!(previewed.changes, changes);

@@ -27,7 +27,7 @@ fn an_edit_changes_only_the_labels_that_it_names() {
     world.ok(undo(&edit));
     assert_eq!(labels_of(&world, "north-1"), "state=MA zip=02134");
     world.ok(labelled("north-1", &["state=", "zip="]));
-    assert!(world.acme_state().attachments.is_empty());
+    assert!(!world.has_attachments());
 }
 
 #[test]

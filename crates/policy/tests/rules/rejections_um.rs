@@ -32,7 +32,7 @@ pub fn refusal(code: RejectionCode) -> Option<(World, Actor, Command)> {
             with(vec![email("sam", "a@example.com")], operator(), email("sid", "A@EXAMPLE.com"))
         }
         RejectionCode::EmailInvalid => with(vec![], operator(), email("sid", "a example.com")),
-        RejectionCode::OwnerOnly => with(vec![], by("acme-adm"), suspend(user_id("sam"))),
+        RejectionCode::OwnerOnly => with(vec![], by("acme-adm"), retyped("sam", UserType::Admin)),
         RejectionCode::DelegationExceedsOwn => {
             with(vec![], by("acme-adm"), give("sam", "Care", "zone:North"))
         }

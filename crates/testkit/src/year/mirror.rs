@@ -70,6 +70,7 @@ impl Mirror {
     pub fn content(&self) -> Vec<Object> {
         let counts = |object: &Object| match object {
             Object::Tombstone(_) | Object::Clock(_) => false,
+            Object::Attachment(it) => !it.value.kind().is_internal(),
             Object::Credential(one) => !matches!(
                 one.kind,
                 CredentialKind::Application { .. } | CredentialKind::Invitation { .. }

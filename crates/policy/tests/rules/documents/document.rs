@@ -24,7 +24,11 @@ pub fn content(state: &State) -> Vec<Object> {
     let of_acme = state
         .objects()
         .filter(|object| object.id().org().is_some_and(|org| org.as_str() == "acme"));
-    let kept = of_acme.filter(|object| !matches!(object, Object::Tombstone(_)));
+    let kept = of_acme.filter(|object| match object {
+        Object::Tombstone(_) => false,
+        Object::Attachment(it) => !it.value.kind().is_internal(),
+        _other => true,
+    });
     kept.map(|mut object| {
         *object.meta_mut() = Meta::default();
         object

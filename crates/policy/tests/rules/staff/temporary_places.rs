@@ -206,7 +206,7 @@ fn um_30_removing_the_store_the_set_the_group_or_the_user_leaves_nothing() {
             world.ok(undo(&removal));
             assert_eq!(content(&world.state), before);
             world.ok(remove(user_id("sid")));
-            assert!(world.acme_state().attachments.is_empty());
+            assert!(!world.has_attachments());
         }
     }
     let mut world = two_owners();

@@ -649,7 +649,7 @@ fn um_23_an_invitation_warns_without_a_contact_and_is_good_for_once() {
         RejectionCode::Forbidden
     );
     let executed = world.try_as(by("code-2"), redeem("acme-sam-2", 72));
-    assert_eq!(executed.changes.len(), 2, "the code is spent in the same entry");
+    assert_eq!(without_internal(&executed.changes).len(), 2, "the code is spent in the same entry");
     world.ok_as(by("acme-sam-2"), allocate(&["north-1"], Some("Admin")));
     assert_eq!(
         world.rejection_as(by("code-2"), redeem("acme-sam-3", 73)).code,
@@ -678,7 +678,7 @@ fn um_23_a_new_invitation_ends_the_earlier_ones_of_that_person() {
     world.ok(invite("adm", "code-0", 69, 60_000));
     world.ok(invite("sam", "code-1", 70, 60_000));
     let row = world.ok_row(invite("sam", "code-2", 71, 60_000));
-    assert_eq!(row.changes.len(), 2, "both are one entry");
+    assert_eq!(without_internal(&row.changes).len(), 2, "both are one entry");
     assert_eq!(
         ["code-0", "code-1", "code-2"].map(|code| revoked(&world, code)),
         [false, true, false],

@@ -52,7 +52,7 @@ fn um_3_an_admin_makes_views_and_deletes_standard_users_within_their_places() {
     let renamed = UserRow { name: Some(id("Samuel")), ..UserRow::new(id("sam")) };
     for command in [
         put_users(PutMode::Edit, vec![renamed]),
-        suspend(user_id("sam")),
+        resume(user_id("sam")),
         retyped("sam", UserType::Admin),
     ] {
         assert_eq!(no(&mut world, NORTH, command), RejectionCode::OwnerOnly);
@@ -401,11 +401,11 @@ fn um_4_grants_stay_when_their_giver_loses_rights_and_the_lint_lists_them() {
 }
 
 #[test]
-fn what_manages_people_is_for_admins_and_owners() {
+fn editing_what_manages_people_is_for_admins_and_owners() {
     let mut world = people();
-    for sub in ["Users", "Permission sets", "Roles", "Audit"] {
+    for sub in ["Users", "Permission sets", "Roles"] {
         let set = format!("Reserved {sub}");
-        world.ok(create_set(&set, &[(&format!("Administration/{sub}"), "V")]));
+        world.ok(create_set(&set, &[(&format!("Administration/{sub}"), "VE")]));
         assert_eq!(
             world.no(give("sam", &set, "zone:North")),
             RejectionCode::PermissionUnavailable,
@@ -416,7 +416,7 @@ fn what_manages_people_is_for_admins_and_owners() {
     let demoted = retyped("nor", UserType::Standard);
     assert_eq!(world.no(demoted), RejectionCode::PermissionUnavailable, "as long as they hold it");
     assert_eq!(
-        world.no(edit_set("desk", &[("Administration/Audit", "V")])),
+        world.no(edit_set("desk", &[("Administration/Users", "VE")])),
         RejectionCode::PermissionUnavailable
     );
 }

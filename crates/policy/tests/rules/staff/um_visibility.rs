@@ -94,7 +94,9 @@ fn um_2_a_standard_user_sees_themselves_and_nothing_else() {
     ];
     for object in world.state.objects() {
         let id = object.id();
-        assert_eq!(visible(&viewer, &world.state, &id), own.contains(&id), "{id}");
+        // An attachment is as visible as its object, but no list has it.
+        let is_own = own.contains(&id.clone().subject());
+        assert_eq!(visible(&viewer, &world.state, &id), is_own, "{id}");
         assert_eq!(item(&world.state, &viewer, &id).is_some(), own.contains(&id), "{id}");
     }
 }
@@ -415,7 +417,8 @@ fn an_auditor_of_a_place_sees_its_part_of_an_entry_and_hears_nothing_of_the_rest
     let approved = world.try_as(by("acme-bob"), approve(proposal)).row.expect("an entry");
     let viewer = world.viewer("acme-nor");
     let seen = |row: &AuditRow| {
-        let row = AuditRow { reason: Some("for the summer".into()), ..row.clone() };
+        let changes = without_internal(&row.changes);
+        let row = AuditRow { reason: Some("for the summer".into()), changes, ..row.clone() };
         let seen = visible_part(&viewer, &world.state, row).expect("a part of it");
         let objects: Vec<String> =
             seen.changes.iter().filter_map(Delta::id).map(|id| id.to_string()).collect();

@@ -153,9 +153,10 @@ fn what_would_be_refused_is_refused_when_it_is_proposed() {
     let cases = [
         ("acme-ann", allocate(&["nowhere"], Some("Admin"))),
         ("acme-ann", deactivate("POS")),
-        ("acme-sid", allocate(&["north-1"], Some("Admin"))),
         ("acme-sam", allocate(&["south-1"], Some("Admin"))),
-        ("acme-adm", give("sam", "Care", "zone:North")),
+        // These two cannot be requested.
+        ("acme-sid", default(Some("Admin"))),
+        ("acme-adm", assign("sam", Verb::Set, &[("Care", &["zone:North"])])),
         ("beta-ann", allocate(&["north-1"], Some("Admin"))),
     ];
     let mut direct = two_owners();
@@ -255,7 +256,15 @@ fn the_maker_must_be_able_to_do_it_still_and_the_checker_too() {
             RejectionCode::ProposalUnknown
         );
     }
+
+    let mut voided = world.clone();
+    voided.ok_as(by("acme-bob"), revoke("acme-sam"));
+    assert!(voided.acme_state().proposals.is_empty());
+
+    // A revocation at version 1 left the proposal pending.
+    let mut world = world.at_version_1();
     world.ok_as(by("acme-bob"), revoke("acme-sam"));
+    let mut world = world.raised();
     let rejection = world.rejection_as(by("acme-ann"), approve(proposal));
     assert_eq!(rejection.code, RejectionCode::CredentialRefused);
     assert!(
@@ -626,8 +635,8 @@ proptest! {
                 match executed.outcome {
                     Outcome::Committed { .. } => {
                         let (settled, done): (Vec<Delta>, Vec<Delta>) =
-                            executed.changes.into_iter().partition(|change| matches!(change.id(), Some(ObjectId::Proposal(..))));
-                        prop_assert_eq!(settled.len(), 1);
+                            executed.changes.into_iter().partition(|change| matches!(change.id().map(ObjectId::subject), Some(ObjectId::Proposal(..))));
+                        prop_assert_eq!(without_internal(&settled).len(), 1);
                         prop_assert_eq!(without_timestamps(&done), without_timestamps(&direct.changes));
                         prop_assert!(on.acme_state().proposals.is_empty());
                     }
