@@ -70,8 +70,8 @@ pub(super) async fn cause(
     request: CheckRequest,
     decision: &Decision,
 ) -> String {
-    if let Some(detail) = &decision.detail {
-        return as_typed(detail);
+    if decision.detail.is_some() {
+        return plain_cause(decision);
     }
 
     let request = CheckRequest { at: At::AtExactly(decision.revision), ..request };
@@ -79,6 +79,14 @@ pub(super) async fn cause(
     let agreeing = reply.filter(|it| it.reply.reason_and_detail().0 == decision.reason);
     match agreeing.and_then(|it| it.explanation) {
         Some(explanation) => as_typed(&explanation.sentence),
+        None => plain_cause(decision),
+    }
+}
+
+/// The cause as far as the decision itself states it.
+pub(super) fn plain_cause(decision: &Decision) -> String {
+    match &decision.detail {
+        Some(detail) => as_typed(detail),
         None => format!("reason: {}", decision.reason),
     }
 }

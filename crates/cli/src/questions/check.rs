@@ -94,7 +94,10 @@ pub(crate) async fn check(
     let mut view = DecisionView { stale, ..DecisionView::new(&reply, &resolved) };
     if is_decided {
         view.start_answer(&resolved, &request);
-        if !context.common.json {
+        if stale {
+            // A stale node refuses the further reads, after a long wait.
+            view.answer.push(answers::plain_cause(&view.decision));
+        } else if !context.common.json {
             view.answer.extend(answers::limits(context, &request, &view.decision).await);
             view.answer.push(answers::cause(context, request, &view.decision).await);
         }

@@ -1,5 +1,7 @@
 //! Resolves a question in words, such as `kit refund/issue amount=80`, to its parts.
 
+use std::sync::Arc;
+
 use bailiwick_admin::check::Target;
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::object::User;
@@ -11,7 +13,6 @@ use crate::args::{Asked, Question};
 use crate::context::Context;
 use crate::context::names::is_unseen;
 use crate::exit::CliError;
-use crate::parse::parse_object;
 
 const METHODS: [&str; 7] = ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"];
 /// The parts of a request that have properties.
@@ -55,10 +56,7 @@ pub(crate) async fn question(
         None => caller(context).await?,
     };
 
-    let user = match find(context, &subject).await? {
-        Some(Item::User { user }) => Some(user),
-        Some(_) | None => None,
-    };
+    let user = find_user(context, &subject).await?;
     let names_place = access.properties.iter().any(|(name, _)| name == "resource.place");
     if access.place.is_none() && !names_place {
         access.place = user.as_deref().and_then(only_store);
@@ -155,15 +153,15 @@ fn only_store(user: &User) -> Option<String> {
     }
 }
 
-/// Reads `KIND:ID`. Returns `None` if the caller cannot see such an object.
-async fn find(context: &Context<'_>, object: &str) -> Result<Option<Item>, CliError> {
-    let id: ObjectId = match parse_object(object, Some(&context.org().await?)) {
-        Ok(id) => id,
-        Err(_invalid) => return Ok(None),
-    };
+/// Reads the subject, if it is a user whom the caller can see. Any other subject needs no read,
+/// which a stale node would refuse before it could give its own reason for the check.
+async fn find_user(context: &Context<'_>, subject: &str) -> Result<Option<Arc<User>>, CliError> {
+    let Some(Ok(id)) = subject.strip_prefix("user:").map(str::parse) else { return Ok(None) };
+    let request = GetRequest::new(ObjectId::User(context.org().await?, id), context.at());
 
-    match context.api.call(GetRequest::new(id, context.at())).await {
-        Ok(reply) => Ok(Some(reply.item)),
+    match context.api.call(request).await.map(|reply| reply.item) {
+        Ok(Item::User { user }) => Ok(Some(user)),
+        Ok(_other) => Ok(None),
         Err(error) if is_unseen(&error) => Ok(None),
         Err(error) => Err(error.into()),
     }
