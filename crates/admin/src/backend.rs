@@ -8,7 +8,6 @@ use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
 use bailiwick_policy::model::hours::Hours;
 use bailiwick_policy::object::Attachment;
 use bailiwick_policy::report::list::{Item, List};
-use bailiwick_policy::version::{ClusterVersion, VersionRange};
 use bailiwick_rpc::api::{
     ApiError, OutcomeReply, PreviewReply, Receipt, RejectionBody, RowFault, SubmitReply,
     SubmitRequest,
@@ -34,14 +33,6 @@ pub trait Reader {
 
     /// Returns the cluster's current time.
     fn time(&self) -> impl Future<Output = Result<Tick, CallError>>;
-
-    /// Returns whether the cluster is at this version or a later one.
-    fn has_version(
-        &self,
-        version: ClusterVersion,
-    ) -> impl Future<Output = Result<bool, CallError>> {
-        async move { Ok(version <= VersionRange::SUPPORTED.max) }
-    }
 
     /// Returns whether the caller is an owner or a platform operator.
     fn is_owner(&self) -> impl Future<Output = Result<bool, CallError>>;

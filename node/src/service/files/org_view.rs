@@ -16,7 +16,6 @@ use bailiwick_policy::object::Attachment;
 use bailiwick_policy::report::attachments::visible_attachments;
 use bailiwick_policy::report::list::{self, Anchor, Item, List, ListQuery};
 use bailiwick_policy::state::State;
-use bailiwick_policy::version::ClusterVersion;
 use bailiwick_reads::browse;
 use bailiwick_reads::preview::row_faults;
 use bailiwick_rpc::api::{ApiError, RowFault};
@@ -96,10 +95,6 @@ impl Reader for OrgView {
 
     async fn time(&self) -> Result<Tick, CallError> {
         Ok(wall_clock())
-    }
-
-    async fn has_version(&self, version: ClusterVersion) -> Result<bool, CallError> {
-        Ok(self.view.state.cluster_version >= version)
     }
 
     async fn is_owner(&self) -> Result<bool, CallError> {
