@@ -122,7 +122,7 @@ fn hours(snapshot: &Snapshot, request: RowsRequest<HoursFilter>) -> Result<Objec
             Box::new(effective.map(|hours| without_hidden_place(&listing, hours, place)))
         }
     };
-    Ok(listing.page(hours, |hours| Object::Hours(hours).into()))
+    Ok(listing.page(hours, Object::Hours))
 }
 
 fn sees_hours(listing: &Listing<'_>, hours: &Hours) -> bool {

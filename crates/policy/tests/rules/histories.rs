@@ -23,9 +23,9 @@ use bailiwick_policy::model::admin_module::AdminModule;
 use bailiwick_policy::object::*;
 use bailiwick_policy::outcome::{AuditRow, Outcome};
 use bailiwick_policy::place::{Bounds, Place};
-use bailiwick_policy::version::RULES;
 use bailiwick_policy::state::State;
 use bailiwick_policy::temporary_places::settled;
+use bailiwick_policy::version::RULES;
 use bailiwick_testkit::random::SeededRng;
 use sha2::{Digest, Sha256};
 

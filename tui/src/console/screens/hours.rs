@@ -2,7 +2,6 @@
 
 use bailiwick_admin::results::rules::{HoursList, HoursRecord};
 use bailiwick_policy::name::{has_words, search_form};
-use bailiwick_policy::object::Object;
 use bailiwick_rpc::api::{HoursFilter, RowsRequest};
 
 use super::prelude::*;

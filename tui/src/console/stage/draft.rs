@@ -11,7 +11,6 @@ use bailiwick_policy::command::{Command, Verb};
 use bailiwick_policy::ids::{GroupId, ObjectId, Revision, StoreCode, Tick};
 use bailiwick_policy::impact::counted;
 use bailiwick_policy::name::Name;
-use bailiwick_policy::object::Object;
 use bailiwick_policy::report::list::Item;
 use bailiwick_rpc::api::{PreviewReply, encode_command};
 use serde_bytes::ByteBuf;
