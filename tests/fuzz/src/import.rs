@@ -5,8 +5,8 @@ use bailiwick_admin::import::{self, ImportKind, Layout, ParsedFile};
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, Tick};
 use bailiwick_policy::model::hours::Hours;
-use bailiwick_policy::report::list::{Item, List};
 use bailiwick_policy::object::Attachment;
+use bailiwick_policy::report::list::{Item, List};
 use bailiwick_rpc::api::RowFault;
 use futures::executor::block_on;
 
