@@ -198,7 +198,7 @@ pub(crate) fn outcomes<'a>(
     outcomes_with(state, org, principal, &held, request, endpoint, at)
 }
 
-/// Like [`outcomes`], given the subject's scopes. Those that the request does not need may be left
+/// Like `outcomes`, given the subject's scopes. Those that the request does not need may be left
 /// out.
 pub fn outcomes_with<'a>(
     state: &'a State,
