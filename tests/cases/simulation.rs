@@ -40,10 +40,10 @@ fn a_seed_gives_the_same_trace_every_time_and_another_seed_another() {
 
 test_each! {
     run_scenario for scenario_names() =>
-    allocator_randomness covered_snapshot deaf_leader failed_transfer false_alarm follower_erasure
+    allocator_randomness covered_snapshot deaf_leader deposed_leader failed_transfer false_alarm follower_erasure
     follower_faults follower_offline freed_disk hung_disk interrupted_raise interrupted_removal
-    killed_leader killed_leader_of_five late_member majority_lost schedules shorter_log slow_disks
-    slow_failover uncommitted_promotion unreachable_node
+    killed_leader killed_leader_of_five majority_lost schedules shorter_log slow_disks
+    slow_failover uncommitted_promotion unreachable_node wiped_voter
 }
 
 async fn run_scenario(name: &str) {
@@ -65,6 +65,15 @@ fn a_failure_prints_its_timeline_and_the_command_that_replays_it() {
                   --scenario=majority-lost --seed=1 --trace";
     assert!(!has_passed && printed.contains("== Pause(") && printed.contains(replay), "{printed}");
     assert_eq!(simulate(&arguments, "skip-read-quorum"), (false, printed));
+}
+
+#[cfg(debug_assertions)]
+#[test]
+fn the_scenarios_of_lost_data_fail_if_an_empty_node_is_trusted() {
+    for scenario in ["--scenario=wiped-voter", "--scenario=deposed-leader"] {
+        let (has_passed, printed) = simulate(&[scenario, "--seed=1"], "trust-empty-node");
+        assert!(!has_passed && printed.contains("FAILED on "), "{scenario}: {printed}");
+    }
 }
 
 /// Only `scripts/test --all` runs these. The release build has no planted bugs.
@@ -116,6 +125,7 @@ mod slow {
             Planted::ScheduleStaysPending,
             Planted::PurgeBeforeFlush,
             Planted::ApplyBeforeSync,
+            Planted::TrustEmptyNode,
         ] {
             let failure = (1..=SEEDS_MAX).find_map(|seed| {
                 let (_, printed) = simulate(&[&format!("--seed={seed}")], bug.name());

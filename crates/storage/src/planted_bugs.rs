@@ -44,6 +44,8 @@ pub enum Planted {
     KeepTornTails,
     /// The Raft log opens although it has lost synced writes.
     IgnoreLostWrites,
+    /// A node with a fixed ID takes part in Raft although its data directory is empty.
+    TrustEmptyNode,
 }
 
 impl Planted {
@@ -66,6 +68,7 @@ impl Planted {
             Self::SkipChecksum => "skip-checksum",
             Self::KeepTornTails => "keep-torn-tails",
             Self::IgnoreLostWrites => "ignore-lost-writes",
+            Self::TrustEmptyNode => "trust-empty-node",
         }
     }
 

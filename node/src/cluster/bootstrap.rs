@@ -9,18 +9,13 @@ use bailiwick_policy::object::Secret;
 use bailiwick_policy::outcome::Outcome;
 use bailiwick_rpc::api::At;
 use bailiwick_storage::PeerNode;
-use futures::future::join_all;
 use openraft::async_runtime::WatchReceiver;
-use tokio::time::{sleep, timeout};
-use tracing::{error, info, warn};
+use tokio::time::sleep;
+use tracing::{info, warn};
 
 use super::propose::Proposed;
 use super::{Cluster, discovery};
 
-/// How long another initial member has to report whether the cluster already exists.
-const PROBE_WAIT: Duration = Duration::from_secs(1);
-/// How often a node without a state contacts the initial members.
-const PROBE_INTERVAL: Duration = Duration::from_secs(2);
 /// How long the first entry waits for a quorum.
 const FIRST_ENTRY_WAIT: Duration = Duration::from_secs(5);
 /// The pause after a failed attempt to write the first entry.
@@ -41,11 +36,8 @@ pub(super) async fn run(cluster: &Cluster, operator: Secret) {
             continue;
         }
 
-        match timeout(PROBE_INTERVAL, metrics.changed()).await {
-            Ok(Ok(())) => {}
-            Ok(Err(_raft_stopped)) => return,
-            // The probe stops this node if a member has seen it on another data directory.
-            Err(_) => drop(find_existing_member(cluster).await),
+        if metrics.changed().await.is_err() {
+            return;
         }
     }
 }
@@ -68,37 +60,18 @@ async fn retry_until<F: Future<Output = ()>>(is_done: impl Fn() -> bool, attempt
 /// other member reports an existing cluster.
 async fn initialize(cluster: &Cluster) {
     let config = &cluster.config;
-    let existing = find_existing_member(cluster).await;
-
     if config.first_member().map(|(id, _)| id) != Some(config.node) {
-        if config.own_member().is_none() {
-            info!(
-                node = config.node,
-                "waiting to join the cluster: add this node with {}",
-                config.add_command()
-            );
-        }
         return;
     }
 
-    // A node with a name can be given the lowest listed ID as a new member of an existing cluster.
-    if config.name.is_some()
-        && discovery::cluster_exists(config, cluster.consensus.peers.tls().peers()).await
-    {
-        return;
-    }
-    if let Some(other) = existing {
-        error!(
-            node = config.node,
-            "node {other} reports that the cluster already exists, but this node has no Raft log, \
-             so its data was lost: start it on its original data directory, or replace it \
-             (`bailiwick cluster replace`) once the other nodes have a quorum"
-        );
+    // A restored cluster, or a replacement, can give the lowest listed ID to a new member.
+    let peers = &cluster.consensus.peers;
+    if discovery::cluster_exists(config, peers.net(), peers.tls().peers()).await {
         return;
     }
 
     // Raft stores the membership as its first log entry. A node that restarts with that entry skips
-    // this function, and one that died before it was synced repeats the checks above.
+    // this function, and one that died before it was synced repeats the check above.
     let members: BTreeMap<u64, PeerNode> = config
         .initial_ids()
         .map(|(id, member)| {
@@ -109,21 +82,6 @@ async fn initialize(cluster: &Cluster) {
         Ok(()) => info!(cluster = config.cluster, "waiting for a quorum to form the cluster"),
         Err(error) => warn!(%error, "cannot bootstrap the cluster"),
     }
-}
-
-/// Another initial member that already belongs to a cluster. If there is one, this node started
-/// late or has lost its data.
-async fn find_existing_member(cluster: &Cluster) -> Option<u64> {
-    let mut probes = Vec::new();
-    for (id, member) in cluster.config.initial_ids().filter(|(id, _)| *id != cluster.config.node) {
-        probes.push(async move {
-            let status =
-                cluster.consensus.status_of((id, &member.peer), false, PROBE_WAIT).await.ok()?;
-            // A member refuses its status to a node that it has removed.
-            (!status.members.is_empty() || status.error.is_some()).then_some(id)
-        });
-    }
-    join_all(probes).await.into_iter().flatten().next()
 }
 
 /// Creates the cluster with its first operator.

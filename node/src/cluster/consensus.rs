@@ -55,7 +55,7 @@ impl Consensus {
         pool: BackgroundPool,
     ) -> Result<(Self, BoxFuture<'static, ()>), BoxError> {
         let views = machine.views();
-        let network = Network::new(peers.clone(), storage.clone(), views.clone());
+        let network = Network::new(peers.clone(), storage.clone());
 
         // Raft recovers here: it replays the entries that the log marks as committed, and that the
         // state on disk lacks. Later entries are applied once a leader has committed them.

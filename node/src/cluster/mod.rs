@@ -19,7 +19,6 @@ mod damaged_files;
 mod discovery;
 mod disk_space;
 mod divergence;
-mod empty_voters;
 mod erasure;
 mod failover;
 mod incoming_snapshots;

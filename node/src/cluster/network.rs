@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bailiwick_rpc::peer::{PeerClient, PeerFault, SnapshotChunk};
-use bailiwick_storage::{PeerNode, Snapshot, SnapshotFile, Storage, TypeConfig, Views, Vote};
+use bailiwick_storage::{PeerNode, Snapshot, SnapshotFile, Storage, TypeConfig, Vote};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use futures::stream::{BoxStream, Stream, StreamExt};
@@ -17,7 +17,6 @@ use openraft::raft::{
 };
 
 use super::commits::piggyback;
-use super::empty_voters;
 use super::peers::{PeerError, Peers, Purpose};
 use super::raft_wire::{self, Message, SnapshotHeader};
 
@@ -40,17 +39,16 @@ const CHUNK_BYTES: usize = 1024 * 1024;
 pub struct Network {
     peers: Peers,
     storage: Arc<Storage>,
-    views: Views,
 }
 
 impl Network {
-    pub fn new(peers: Peers, storage: Arc<Storage>, views: Views) -> Self {
-        Self { peers, storage, views }
+    pub fn new(peers: Peers, storage: Arc<Storage>) -> Self {
+        Self { peers, storage }
     }
 
     fn link(&self, target: u64, node: &PeerNode, appends: Purpose) -> Link {
-        let Self { peers, storage, views } = self.clone();
-        Link { peers, storage, views, target, addr: node.peer.clone(), appends }
+        let Self { peers, storage } = self.clone();
+        Link { peers, storage, target, addr: node.peer.clone(), appends }
     }
 }
 
@@ -74,7 +72,6 @@ impl RaftNetworkFactory<TypeConfig> for Network {
 pub struct Link {
     peers: Peers,
     storage: Arc<Storage>,
-    views: Views,
     target: u64,
     addr: String,
     /// Which connection carries this client's appends.
@@ -125,17 +122,6 @@ impl Link {
             reply => reply?,
         };
         R::decode(&reply).map_err(network_error)
-    }
-
-    /// Passes the reply to a vote or a pre-vote on to Raft, unless it must not count.
-    fn accept_vote(
-        &self,
-        request: &VoteRequest<TypeConfig>,
-        reply: VoteResponse<TypeConfig>,
-    ) -> Rpc<VoteResponse<TypeConfig>> {
-        empty_voters::check_reply(&self.views.load(), request, (self.target, &reply))
-            .map_err(|reason| network_error(std::io::Error::other(reason)))?;
-        Ok(reply)
     }
 
     /// Sends a snapshot file in chunks, each from the offset that the receiver reports. A broken
@@ -263,7 +249,7 @@ impl RaftNetworkV2<TypeConfig> for Link {
         let reply = self.exchange_in_election(bytes, &option, |client, ctx, bytes| async move {
             client.vote(ctx, bytes).await
         });
-        self.accept_vote(&request, reply.await?)
+        reply.await
     }
 
     async fn pre_vote(
@@ -275,7 +261,7 @@ impl RaftNetworkV2<TypeConfig> for Link {
         let reply = self.exchange_in_election(bytes, &option, |client, ctx, bytes| async move {
             client.pre_vote(ctx, bytes).await
         });
-        self.accept_vote(&request, reply.await?)
+        reply.await
     }
 
     async fn full_snapshot(

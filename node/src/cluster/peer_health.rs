@@ -71,8 +71,8 @@ async fn failure(cluster: &Cluster, id: u64, address: &str) -> Option<PeerFailur
     let peers = &cluster.consensus.peers;
     let error = probe(peers, id, address).await.err()?;
 
-    // A named node that has lost its data refuses the probe, but reports the loss in discovery.
-    let description = discovery::request_description(peers.tls().peers(), address);
+    // A node that has lost its data refuses the probe, but reports the loss in discovery.
+    let description = discovery::request_description(peers.net(), peers.tls().peers(), address);
     let description = timeout(PROBE_WAIT, description).await.ok().and_then(Result::ok);
 
     Some(PeerFailure {

@@ -245,6 +245,10 @@ impl Peers {
         &self.0.tls
     }
 
+    pub fn net(&self) -> &dyn Net {
+        &*self.0.net
+    }
+
     /// The cluster versions that this node states to its peers.
     pub fn versions(&self) -> PeerVersions {
         PeerVersions::of_state(version_of(&self.0.views.load()))

@@ -96,13 +96,8 @@ pub(super) async fn cluster(consensus: &Consensus, own: NodeStatus, hashes: bool
     nodes.push(own);
     nodes.sort_by_key(|node| node.id);
 
-    // A voter without data responds, but cannot stand in for a failed one.
-    let (unreachable, responding): (Vec<_>, Vec<_>) = nodes
-        .iter()
-        .filter(|node| voters.contains(&node.id))
-        .partition(|node| node.error.is_some());
-    let empty = responding.iter().filter(|node| node.role == Role::Waiting.as_str()).count();
-    let quorum = quorum_line(voters.len(), unreachable.len(), empty);
+    let unreachable = nodes.iter().filter(|node| voters.contains(&node.id) && node.error.is_some());
+    let quorum = quorum_line(voters.len(), unreachable.count());
 
     ClusterStatus { answered_by: consensus.id, nodes, quorum }
 }
@@ -206,18 +201,15 @@ fn client_address(config: &Config, logged: Option<&PeerNode>) -> String {
     )
 }
 
-/// An alarm that names the voters to add to `initial_members`. The listed node with the lowest ID
-/// forms a new cluster if it starts without data and no other listed node knows of one. Every
-/// majority of the current voters must therefore include a listed node.
+/// An alarm that names the voters to add to `initial_members`. A node that lists only itself has
+/// nobody to ask, so it forms a new cluster if it starts without data.
 fn unlisted_alarm(config: &Config, members: &[Member]) -> Option<String> {
-    let (known, unlisted): (Vec<_>, Vec<_>) = members
-        .iter()
-        .filter(|member| member.role == "voter")
-        .partition(|voter| config.listed_member(voter.id, &voter.peer).is_some());
-    if config.first_member() != config.own_member()
-        || unlisted.is_empty()
-        || unlisted.len() < known.len()
-    {
+    let is_alone = config.initial_members.len() == 1 && config.own_member().is_some();
+    let voters = members.iter().filter(|member| member.role == Role::Voter.as_str());
+    let unlisted = Vec::from_iter(
+        voters.filter(|voter| config.listed_member(voter.id, &voter.peer).is_none()),
+    );
+    if !is_alone || unlisted.is_empty() {
         return None;
     }
 
@@ -298,9 +290,8 @@ mod tests {
         assert!(alarm(1, &[1], &[1, 4]).is_some_and(|message| {
             message.ends_with(r#": { id = 4, peer = "10.0.0.4:7400", client = "10.0.0.4:7410" }"#)
         }));
-        assert!(alarm(1, &[1, 2, 3], &[1, 4, 5]).is_some(), "nodes 2 and 3 are gone");
+        assert_eq!(alarm(1, &[1, 2, 3], &[1, 4, 5]), None, "it would wait for nodes 2 and 3");
         assert_eq!(alarm(1, &[1], &[1]), None);
-        assert_eq!(alarm(1, &[1, 2, 3], &[1, 2, 3, 4]), None, "no majority without nodes 2 and 3");
         assert_eq!(alarm(4, &[1], &[1, 4]), None, "only node 1 forms a cluster");
     }
 }

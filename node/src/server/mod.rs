@@ -122,7 +122,6 @@ async fn run(
     let Some(node) = node_id::resolve(&**host, &config, &mut signals).await? else { return Ok(()) };
     let config = Arc::new(Config { node, ..config });
     let tls = Arc::new(NodeTls::load(config.tls.settings(), &config.cluster, config.node)?);
-    recovery::refuse_unfinished(&config.data)?;
 
     let opening = Opening { host, config: &config, tls: &tls, moved };
     let Some((listeners, data)) = opening.run(&mut signals).await? else { return Ok(()) };

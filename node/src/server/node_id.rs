@@ -1,10 +1,9 @@
-//! Finds the ID of a node that is configured with a `name`, before the node starts.
+//! Finds a node's ID before it starts. An empty node waits here until it is known to be new.
 
 use std::sync::Arc;
 
-use bailiwick_rpc::discovery::NO_ID;
 use bailiwick_rpc::renewal::NodeTls;
-use bailiwick_storage::{Fault, FaultKind, Identity};
+use bailiwick_storage::{Fault, FaultKind, Identity, Planted};
 
 use super::signals::StopSignals;
 use super::waiting::Wait;
@@ -15,33 +14,35 @@ use crate::error::BoxError;
 use crate::recovery;
 
 /// The response of `/readyz`, which anyone can read.
-const NOT_READY: &str = "this node has no data, and is waiting for a node ID: see its log";
+const NOT_READY: &str = "this node has no data, and waits for the other members: see its log";
 
-/// This node's ID: the configured one, the one in its data directory, or else one that the other
-/// members confirm. Returns `None` if the node receives a stop signal while it waits.
+/// This node's ID. For an empty node, the other members must first confirm that the ID is unused.
+/// Returns `None` if the node receives a stop signal while it waits.
 pub(super) async fn resolve(
     host: &dyn Host,
     config: &Config,
     signals: &mut StopSignals,
 ) -> Result<Option<u64>, BoxError> {
-    let Some(name) = &config.name else { return Ok(Some(config.node)) };
-
     recovery::refuse_unfinished(&config.data)?;
     if let Some(identity) = Identity::read(&config.data)? {
-        return Ok(Some(identity.node));
+        // The storage refuses the directory of another node than the configured one.
+        return Ok(Some(if config.name.is_some() { identity.node } else { config.node }));
     }
     Identity::ensure_not_lost(&config.data)?;
+    if Planted::TrustEmptyNode.is_active() && config.name.is_none() {
+        return Ok(Some(config.node));
+    }
 
     // Report an unreadable operator certificate before this node helps to form a cluster.
     recovery::fingerprint_of(&config.first_operator)?;
-    let tls = Arc::new(NodeTls::load(config.tls.settings(), &config.cluster, NO_ID)?);
-    let (initial_id, member) = config.own_member().ok_or_else(|| config.unknown_name(name))?;
-    let node = WaitingNode::new(initial_id, member);
+    let tls = Arc::new(NodeTls::load(config.tls.settings(), &config.cluster, config.node)?);
+    let node = WaitingNode::new(config);
+    let net = host.net();
 
     // The ID is stored only when the storage is created. A node that dies before that asks again.
     let listeners = Listeners::bind(host, config).await?;
-    let wait = Wait { host, config: &Config { node: NO_ID, ..config.clone() }, tls: &tls };
-    wait.run(listeners, node.clone(), NOT_READY, signals, node.wait_for_id(config, tls.peers()))
+    let wait = Wait { host, config, tls: &tls };
+    wait.run(listeners, node.clone(), NOT_READY, signals, node.wait_for_id(&*net, tls.peers()))
         .await
 }
 

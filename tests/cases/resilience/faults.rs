@@ -105,15 +105,8 @@ async fn a_node_that_lost_its_directory_costs_no_acknowledged_change() {
     std::fs::remove_dir_all(cluster.data(2)).expect("removed");
     cluster.node(3).process.start();
     cluster.node(2).process.start();
-    until("node 2 ended", BOUND, async || {
-        cluster.node(2).process.ended().map(|_| ()).ok_or("it runs".to_owned())
-    })
-    .await;
-    let log = cluster.node(2).process.log_text();
-    assert!(
-        log.contains("has lost writes that it acknowledged") && log.contains("cluster replace"),
-        "{log}"
-    );
+    wait_for_log(&cluster, 2, "node 2 has lost its data: run `bailiwick cluster replace 2`").await;
+    assert!(!cluster.data(2).exists(), "the node has created a data directory");
 
     progress.phase("with node 1 back, the change is there");
     cluster.start_node(1).await;
@@ -128,51 +121,50 @@ async fn a_node_that_lost_its_directory_costs_no_acknowledged_change() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_node_that_lost_its_directory_does_not_elect_one_that_has_never_seen_it() {
+async fn empty_nodes_form_a_cluster_only_once_every_member_has_answered() {
     let progress = Progress::begin();
-    progress.phase("nodes 1 and 3 form the cluster");
-    let cluster = Cluster::start_without(2, settings()).await;
-    seed::retailer(&cluster.node(1).caller, ORG, 4).await;
-    let leader = cluster.leader().await;
-    let follower = if leader == 1 { 3 } else { 1 };
-
-    progress.phase("the follower is down, and node 2 starts and acknowledges a change");
-    cluster.node(follower).process.kill();
+    progress.phase("a majority of new nodes waits for the third");
+    let cluster = Cluster::stopped(settings());
+    cluster.start_node(1).await;
     cluster.start_node(2).await;
+    wait_until_both_miss_node_3(&cluster).await;
+
+    cluster.start_node(3).await;
     cluster.fresh().await;
-    let (receipt, revision) =
-        cluster.node(leader).caller.change(&seed::allocate(ORG, &["s1"], Some("Instore"))).await;
+    seed::retailer(&cluster.node(1).caller, ORG, 4).await;
+    cluster.equal().await;
+    cluster.directories_recorded().await;
 
-    progress.phase("both lose power, and node 2 its disk; the leader stays down");
-    cluster.node(leader).process.kill();
-    cluster.node(2).process.kill();
-    std::fs::remove_dir_all(cluster.data(2)).expect("removed");
-    cluster.start_node(follower).await;
-    cluster.start_node(2).await;
-    until("a refused vote", BOUND, async || {
-        let elected = cluster.running(false).await.iter().any(|node| node.state == "leader");
-        assert!(!elected, "a node that lacks the change was elected");
+    progress.phase("the same majority loses its disks, and boots before the survivor");
+    cluster.nodes().iter().for_each(|node| node.process.kill());
+    for id in [1, 2] {
+        std::fs::remove_dir_all(cluster.data(id)).expect("removed");
+        cluster.start_node(id).await;
+    }
+    wait_until_both_miss_node_3(&cluster).await;
 
-        let process = &cluster.node(follower).process;
-        process.log_text().contains("node 2 has no data").then_some(()).ok_or(process.tail())
-    })
-    .await;
+    cluster.start_node(3).await;
+    for id in [1, 2] {
+        wait_for_log(&cluster, id, "has lost its data").await;
+        assert!(!cluster.data(id).exists(), "node {id} has created a data directory");
+    }
+}
 
-    let status = cluster.node(follower).caller.cluster_status(false).await.expect("a status");
-    let quorum = "1 unreachable, 1 without data: writes are unavailable";
-    assert!(status.quorum.contains(quorum), "{status:?}");
-    let mut alarms = status.nodes.iter().flat_map(|node| &node.alarms);
-    assert!(alarms.any(|alarm| alarm.contains("start the other members")), "{status:?}");
+async fn wait_until_both_miss_node_3(cluster: &Cluster) {
+    let missing = format!("is new (`{}`", cluster.node(3).peer_addr);
+    for id in [1, 2] {
+        wait_for_log(cluster, id, &missing).await;
+        assert!(!cluster.data(id).exists(), "node {id} has created a data directory");
+    }
+}
 
-    progress.phase("with the leader back, the change is there, and node 2 is refused");
-    cluster.start_node(leader).await;
-    cluster.fresh_node(follower).await;
-    cluster.reached_by(&[leader, follower], revision).await;
-    let check = check_of(ORG, "till:s1/t1", "GET", "/v2/tasks", At::AtLeast(receipt));
-    let reply = cluster.node(follower).caller.check(check).await.expect("an answer");
-    assert_eq!(reply.reason, "permit_group");
-    until("node 2 ended", BOUND, async || {
-        cluster.node(2).process.ended().map(drop).ok_or("it runs".to_owned())
+/// Waits until the last line of a node's log contains a text.
+async fn wait_for_log(cluster: &Cluster, id: u64, text: &str) {
+    let process = &cluster.node(id).process;
+    until(text, BOUND, async || {
+        let log = process.log_text();
+        let has_text = log.lines().last().is_some_and(|line| line.contains(text));
+        has_text.then_some(()).ok_or(process.tail())
     })
     .await;
 }

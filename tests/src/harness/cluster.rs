@@ -156,15 +156,6 @@ impl Cluster {
         Self::started(Self::prepare(settings, None)).await
     }
 
-    /// Like [`start`](Self::start), except that one initial member is not started.
-    pub async fn start_without(absent: u64, settings: Settings) -> Self {
-        let cluster = Self::prepare(settings, None);
-
-        cluster.others(absent).iter().for_each(|node| node.process.start());
-        cluster.fresh().await;
-        cluster
-    }
-
     /// Like [`start`](Self::start), with a network namespace for each node.
     pub async fn start_in(namespaces: Namespaces, settings: Settings) -> Self {
         Self::started(Self::prepare(settings, Some(namespaces))).await

@@ -7,12 +7,21 @@ use bailiwick_rpc::api::Member;
 use bailiwick_rpc::discovery::NodeDescription;
 
 use crate::cluster::membership::Role;
-use crate::config::InitialMember;
+use crate::config::Config;
 
-/// What another entry of `initial_members` has answered.
+/// How an empty node recognises itself in a membership.
+#[derive(Clone, Copy)]
+pub(super) enum EmptyNode<'a> {
+    /// It is the member at the address of its entry, which has this ID in a new cluster.
+    Named { initial_id: u64, peer: &'a str },
+    /// It is the member with its configured ID, which `initial_members` may not list.
+    Fixed { id: u64, is_listed: bool },
+}
+
+/// What another member has answered.
 pub(super) struct Answer {
-    /// The entry's node ID in a new cluster.
-    pub initial_id: u64,
+    /// The member's ID in a new cluster or, if it is not listed, in the membership that names it.
+    pub expected_id: u64,
     pub peer: String,
     pub result: Result<NodeDescription, String>,
 }
@@ -22,10 +31,12 @@ pub(super) struct Answer {
 pub(super) enum Obstacle {
     /// These nodes must respond first. Each item is an error that names the address.
     Unreachable(Vec<String>),
-    /// The member at this node's address has lost its data.
+    /// The member that this node would be has lost its data.
     Lost { id: u64, has_leader: bool },
-    /// The cluster has no member at this node's address.
+    /// The cluster has no member with this node's address or fixed ID.
     NotMember,
+    /// This node's fixed ID is that of a former member.
+    IdRetired,
     /// Only the leader can confirm that a learner is new.
     NoLeader,
     /// Another member has lost its data, and with it the record of whether this ID was used.
@@ -34,17 +45,46 @@ pub(super) enum Obstacle {
     StaleData,
 }
 
-/// The ID for the empty node that has this initial ID and peer address.
-pub(super) fn decide(initial_id: u64, peer: &str, answers: &[Answer]) -> Result<u64, Obstacle> {
+impl<'a> EmptyNode<'a> {
+    pub fn of(config: &'a Config) -> Self {
+        match (&config.name, config.own_member()) {
+            (Some(_), Some((initial_id, entry))) => Self::Named { initial_id, peer: &entry.peer },
+            (_, entry) => Self::Fixed { id: config.node, is_listed: entry.is_some() },
+        }
+    }
+
+    pub fn is(self, member: &Member) -> bool {
+        match self {
+            Self::Named { peer, .. } => member.peer == peer,
+            Self::Fixed { id, .. } => member.id == id,
+        }
+    }
+
+    /// The node's ID in a new cluster, if it belongs to one.
+    fn initial_id(self) -> Option<u64> {
+        match self {
+            Self::Named { initial_id, .. } => Some(initial_id),
+            Self::Fixed { id, is_listed } => is_listed.then_some(id),
+        }
+    }
+}
+
+/// The ID that an empty node may take.
+pub(super) fn decide(node: EmptyNode<'_>, answers: &[Answer]) -> Result<u64, Obstacle> {
     // Use the leader's membership if it has answered, or else that of any node that has one.
-    let informed = descriptions(answers).filter(|node| !node.members.is_empty());
-    let Some(view) = informed.max_by_key(|node| node.is_leader) else {
-        return decide_without_cluster(initial_id, answers);
+    let informed = descriptions(answers).filter(|other| !other.members.is_empty());
+    let Some(view) = informed.max_by_key(|other| other.is_leader) else {
+        return decide_without_cluster(node, answers);
     };
-    let own = view.members.iter().find(|member| member.peer == peer).ok_or(Obstacle::NotMember)?;
+    let Some(own) = view.members.iter().find(|member| node.is(member)) else {
+        return Err(match node {
+            EmptyNode::Fixed { id, .. } if is_used(id, answers) => Obstacle::IdRetired,
+            EmptyNode::Fixed { .. } | EmptyNode::Named { .. } => Obstacle::NotMember,
+        });
+    };
 
     // Only an initial member becomes a voter without having responded.
-    if is_used(own.id, answers) || (is_voter(own) && own.id != initial_id) {
+    if is_used(own.id, answers) || (is_voter(own) && Some(own.id) != node.initial_id()) {
         return Err(Obstacle::Lost { id: own.id, has_leader: view.is_leader });
     }
     if !is_voter(own) {
@@ -74,13 +114,14 @@ fn ensure_witnesses(own_id: u64, members: &[Member], answers: &[Answer]) -> Resu
 }
 
 /// A majority is not enough to rule out a cluster: the silent member may be the only one with data.
-fn decide_without_cluster(initial_id: u64, answers: &[Answer]) -> Result<u64, Obstacle> {
+fn decide_without_cluster(node: EmptyNode<'_>, answers: &[Answer]) -> Result<u64, Obstacle> {
     let errors: Vec<String> =
         answers.iter().filter_map(|answer| answer.result.as_ref().err().cloned()).collect();
     if !errors.is_empty() {
         return Err(Obstacle::Unreachable(errors));
     }
 
+    let initial_id = node.initial_id().ok_or(Obstacle::NotMember)?;
     if is_used(initial_id, answers) || answers.iter().any(has_later_id) {
         return Err(Obstacle::StaleData);
     }
@@ -89,7 +130,7 @@ fn decide_without_cluster(initial_id: u64, answers: &[Answer]) -> Result<u64, Ob
 
 /// Whether a node runs under another ID than its initial one, which only a cluster can assign.
 fn has_later_id(answer: &Answer) -> bool {
-    answer.result.as_ref().is_ok_and(|node| node.node.is_some_and(|id| id != answer.initial_id))
+    answer.result.as_ref().is_ok_and(|node| node.node.is_some_and(|id| id != answer.expected_id))
 }
 
 fn descriptions(answers: &[Answer]) -> impl Iterator<Item = &NodeDescription> {
@@ -106,40 +147,59 @@ fn is_voter(member: &Member) -> bool {
 }
 
 impl Obstacle {
-    /// What is wrong with a member, and what to do.
-    pub fn message(&self, member: &InitialMember) -> String {
-        let InitialMember { peer, client, .. } = member;
-        let name = member.name.as_deref().unwrap_or_default();
-        let replace = format!("`bailiwick cluster replace {name}`");
+    /// What is wrong with the node that has this configuration, and what to do.
+    pub fn message(&self, config: &Config) -> String {
+        let (subject, argument) = match &config.name {
+            Some(name) => (format!("member `{name}`"), name.clone()),
+            None => (format!("node {}", config.node), config.node.to_string()),
+        };
+        let replace = format!("`bailiwick cluster replace {argument}`");
+        let loss = |id: &u64| match config.name {
+            Some(_) => format!("{subject} has lost the data of node {id}"),
+            None => format!("{subject} has lost its data"),
+        };
 
         match self {
             Self::Unreachable(errors) => format!(
-                "member `{name}` has no data, and waits for the other members to tell whether it \
+                "{subject} has no data, and waits for the other members to tell whether it \
                  is new ({}): start them, or run {replace} if the cluster is running",
                 errors.join("; ")
             ),
-            Self::Lost { id, has_leader: true } => {
-                format!("member `{name}` has lost the data of node {id}: run {replace}")
-            }
+            Self::Lost { id, has_leader: true } => format!("{}: run {replace}", loss(id)),
             Self::Lost { id, has_leader: false } => format!(
-                "member `{name}` has lost the data of node {id}: run {replace} once the cluster \
-                 has a leader. If most members have lost their data, restore a backup, or run \
-                 `bailiwick-node force-new-cluster` on a member that has data"
+                "{}: run {replace} once the cluster has a leader. If most members have lost their \
+                 data, restore a backup, or run `bailiwick-node force-new-cluster` on a member \
+                 that has data",
+                loss(id)
             ),
-            // The other nodes know a new member's addresses only once they have been restarted.
-            Self::NotMember => format!(
-                "`{name}` is not a member of the cluster: run `bailiwick cluster add {name} --peer \
-                 {peer} --client {client}`, or {replace} to finish a replacement"
+            Self::NotMember => match EmptyNode::of(config) {
+                EmptyNode::Fixed { .. } => format!(
+                    "{subject} is not a member of the cluster yet: add it with {}",
+                    config.add_command()
+                ),
+                // The other nodes know a new member's addresses only once they have been restarted.
+                EmptyNode::Named { peer, .. } => {
+                    let client = config.own_member().map_or("", |(_, entry)| &entry.client);
+                    format!(
+                        "`{argument}` is not a member of the cluster: run `bailiwick cluster add \
+                         {argument} --peer {peer} --client {client}`, or {replace} to finish a \
+                         replacement"
+                    )
+                }
+            },
+            Self::IdRetired => format!(
+                "{subject} has no data, and its ID has been used before: set `node` to an unused \
+                 ID, and install a certificate for it"
             ),
             Self::NoLeader => {
-                format!("member `{name}` has been added, and joins once the cluster has a leader")
+                format!("{subject} has been added, and joins once the cluster has a leader")
             }
             Self::WitnessLost => format!(
-                "member `{name}` has no data, and cannot tell whether it is new, because another \
+                "{subject} has no data, and cannot tell whether it is new, because another \
                  member has lost its data: see `bailiwick cluster status`"
             ),
             Self::StaleData => format!(
-                "member `{name}` has no data and no member knows of a cluster, but some have \
+                "{subject} has no data and no member knows of a cluster, but some have \
                  belonged to one: stop all members and move their data directories aside, then \
                  start them or restore a backup"
             ),

@@ -1,6 +1,6 @@
-//! How a node that has a `name` and an empty data directory gets its node ID.
+//! Keeps a node with an empty data directory out of Raft until it is known to be new.
 //!
-//! It polls the other listed members for their descriptions, until `decide` finds an ID that is
+//! The node polls the other members for their descriptions, until `decide` finds that its ID is
 //! safe to take. Meanwhile, `waiting` serves this node's description to the others.
 
 mod decide;
@@ -8,14 +8,15 @@ mod decide;
 mod tests;
 mod waiting;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bailiwick_rpc::api::Member;
+use bailiwick_rpc::api::{At, Member};
 use bailiwick_rpc::codec::context_within;
 use bailiwick_rpc::connect::connect_to_peer;
 use bailiwick_rpc::discovery::{DISCOVERY_SERVICE, Discovery, DiscoveryClient, NodeDescription};
-use bailiwick_rpc::net::Tcp;
+use bailiwick_rpc::net::Net;
 use bailiwick_rpc::preface::ClientHello;
 use bailiwick_rpc::tls::PeerTls;
 use bailiwick_storage::{Membership, PeerNode};
@@ -28,11 +29,13 @@ pub(crate) use waiting::WaitingNode;
 use super::Cluster;
 use super::membership::{Role, current_address, retired};
 use super::peers::incarnation;
-use crate::config::{Config, InitialMember};
-use decide::Answer;
+use crate::config::Config;
+use decide::{Answer, EmptyNode};
 
 /// How long a node has to describe itself, including the time to connect.
 const DESCRIBE_WAIT: Duration = Duration::from_secs(2);
+/// How long a leader has to confirm its quorum before it describes itself.
+const CONFIRM_WAIT: Duration = Duration::from_secs(1);
 /// The pause between two rounds of requests.
 const POLL_INTERVAL: Duration = Duration::from_millis(300);
 
@@ -43,6 +46,7 @@ pub(super) struct RunningNode(pub Arc<Cluster>);
 impl Discovery for RunningNode {
     async fn describe(self, _: Context) -> NodeDescription {
         let Cluster { config, consensus, views, .. } = &*self.0;
+        let is_leader = is_confirmed_leader(&self.0).await;
         let view = views.load();
         let metrics = consensus.metrics();
 
@@ -60,11 +64,22 @@ impl Discovery for RunningNode {
         NodeDescription {
             node: Some(config.node),
             lost: None,
-            is_leader: consensus.is_leader(),
+            is_leader,
             members: describe_members(config, membership),
             used,
         }
     }
+}
+
+/// Whether this node leads, and has applied all that is committed. A deposed leader could describe
+/// a voter as the learner that it once was.
+async fn is_confirmed_leader(cluster: &Cluster) -> bool {
+    if !cluster.consensus.is_leader() {
+        return false;
+    }
+
+    let barrier = timeout(CONFIRM_WAIT, cluster.reader.read(&At::Linearizable));
+    matches!(barrier.await, Ok(Ok(_)))
 }
 
 fn describe_members(config: &Config, membership: &Membership) -> Vec<Member> {
@@ -80,9 +95,9 @@ fn describe_members(config: &Config, membership: &Membership) -> Vec<Member> {
 
 /// Whether a cluster exists already. Waits until a listed member knows of one, or all of them have
 /// answered that they do not.
-pub(super) async fn cluster_exists(config: &Config, tls: &PeerTls) -> bool {
+pub(super) async fn cluster_exists(config: &Config, net: &dyn Net, tls: &PeerTls) -> bool {
     loop {
-        let answers = query_listed_members(config, tls).await;
+        let answers = query_listed_members(config, net, tls).await;
         if answers.iter().any(knows_cluster) {
             return true;
         }
@@ -99,6 +114,7 @@ fn knows_cluster(answer: &Answer) -> bool {
 
 /// Asks whichever node of this cluster is running at a peer address to describe itself.
 pub(super) async fn request_description(
+    net: &dyn Net,
     tls: &PeerTls,
     address: &str,
 ) -> Result<NodeDescription, String> {
@@ -106,7 +122,7 @@ pub(super) async fn request_description(
     let hello = ClientHello::new(DISCOVERY_SERVICE, client);
 
     let describe = async {
-        let connected = connect_to_peer(&Tcp, address, tls, None, &hello).await;
+        let connected = connect_to_peer(net, address, tls, None, &hello).await;
         let connected = connected.map_err(|error| error.to_string())?;
         let client = DiscoveryClient::new(connected.client_config(), connected.transport()).spawn();
         let description = client.describe(context_within(DESCRIBE_WAIT)).await;
@@ -117,16 +133,35 @@ pub(super) async fn request_description(
     timeout(DESCRIBE_WAIT, describe).await.unwrap_or_else(timed_out)
 }
 
-/// Asks all other entries of `initial_members` concurrently.
-async fn query_listed_members(config: &Config, tls: &PeerTls) -> Vec<Answer> {
-    let others: Vec<(u64, &InitialMember)> =
-        config.initial_ids().filter(|(_, member)| member.name != config.name).collect();
+/// Asks the other listed members, and then the members that only their answers name.
+async fn query_members(config: &Config, net: &dyn Net, tls: &PeerTls) -> Vec<Answer> {
+    let mut answers = query_listed_members(config, net, tls).await;
 
+    let own = EmptyNode::of(config);
+    let is_asked = |member: &Member| answers.iter().any(|answer| answer.peer == member.peer);
+    let named = answers.iter().flat_map(|answer| &answer.result).flat_map(|node| &node.members);
+    let unlisted = named.filter(|member| !own.is(member) && !is_asked(member));
+    let unlisted = unlisted.map(|member| (member.peer.clone(), member.id)).collect();
+
+    answers.extend(query(net, tls, unlisted).await);
+    answers
+}
+
+async fn query_listed_members(config: &Config, net: &dyn Net, tls: &PeerTls) -> Vec<Answer> {
+    let own = config.own_member().map(|(id, _)| id);
+    let others = config.initial_ids().filter(|(id, _)| Some(*id) != own);
+    let others = others.map(|(id, member)| (member.peer.clone(), id)).collect();
+
+    query(net, tls, others).await
+}
+
+/// Asks the nodes at these peer addresses concurrently. Each address has its expected ID.
+async fn query(net: &dyn Net, tls: &PeerTls, nodes: BTreeMap<String, u64>) -> Vec<Answer> {
     let mut requests = Vec::new();
-    for (initial_id, member) in others {
+    for (peer, expected_id) in nodes {
         requests.push(async move {
-            let result = request_description(tls, &member.peer).await;
-            Answer { initial_id, peer: member.peer.clone(), result }
+            let result = request_description(net, tls, &peer).await;
+            Answer { expected_id, peer, result }
         });
     }
     join_all(requests).await

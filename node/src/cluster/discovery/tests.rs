@@ -3,13 +3,18 @@
 use bailiwick_rpc::api::Member;
 use bailiwick_rpc::discovery::NodeDescription;
 
-use super::decide::{Answer, Obstacle, decide};
+use super::decide::{Answer, EmptyNode, Obstacle, decide};
 
 type Reply = Result<NodeDescription, String>;
 
 fn decide_a(b: Reply, c: Reply) -> Result<u64, Obstacle> {
-    let answer = |initial_id, peer: &str, result| Answer { initial_id, peer: peer.into(), result };
-    decide(1, "a", &[answer(2, "b", b), answer(3, "c", c)])
+    decide_for(EmptyNode::Named { initial_id: 1, peer: "a" }, b, c)
+}
+
+fn decide_for(node: EmptyNode<'_>, b: Reply, c: Reply) -> Result<u64, Obstacle> {
+    let answer =
+        |expected_id, peer: &str, result| Answer { expected_id, peer: peer.into(), result };
+    decide(node, &[answer(2, "b", b), answer(3, "c", c)])
 }
 
 fn empty() -> Reply {
@@ -74,4 +79,34 @@ fn a_replacement_takes_the_new_id_from_the_leader_once() {
     assert_eq!(decide_a(leader(2, LEARNER, &[1, 4]), down()), lost);
     let promoted = Some((4, "voter"));
     assert_eq!(decide_a(leader(2, promoted, &[1]), follower(3, promoted, &[1])), lost);
+}
+
+#[test]
+fn a_listed_fixed_id_follows_the_rules_of_a_name() {
+    let replies = |node| {
+        let members = [&[][..], &[1], &[2, 3]].map(|used| follower(node, FIRST, used));
+        [down(), empty(), leader(node, FIRST, &[])].into_iter().chain(members)
+    };
+    let fixed = EmptyNode::Fixed { id: 1, is_listed: true };
+
+    for b in replies(2) {
+        for c in replies(3) {
+            let named = decide_a(b.clone(), c.clone());
+            assert_eq!(decide_for(fixed, b.clone(), c.clone()), named, "{b:?}, {c:?}");
+        }
+    }
+}
+
+#[test]
+fn an_unlisted_fixed_id_joins_only_as_a_new_learner() {
+    let decide_4 = |b, c| decide_for(EmptyNode::Fixed { id: 4, is_listed: false }, b, c);
+    let lost = Err(Obstacle::Lost { id: 4, has_leader: true });
+
+    assert_eq!(decide_4(empty(), empty()), Err(Obstacle::NotMember));
+    assert_eq!(decide_4(leader(2, FIRST, &[1]), down()), Err(Obstacle::NotMember));
+    assert_eq!(decide_4(follower(2, LEARNER, &[]), down()), Err(Obstacle::NoLeader));
+    assert_eq!(decide_4(leader(2, LEARNER, &[]), down()), Ok(4));
+    assert_eq!(decide_4(leader(2, LEARNER, &[4]), down()), lost);
+    assert_eq!(decide_4(leader(2, Some((4, "voter")), &[]), down()), lost);
+    assert_eq!(decide_4(leader(2, None, &[4]), down()), Err(Obstacle::IdRetired));
 }

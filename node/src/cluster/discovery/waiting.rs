@@ -1,4 +1,4 @@
-//! A node that has no ID yet. It takes no part in Raft and writes nothing to its data directory.
+//! An empty node that is not known to be new. It takes no part in Raft and writes nothing to its data directory.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use arc_swap::ArcSwap;
 use bailiwick_rpc::discovery::{DISCOVERY_SERVICE, Discovery, NodeDescription};
 use bailiwick_rpc::identity::PeerIdentity;
+use bailiwick_rpc::net::Net;
 use bailiwick_rpc::peer::PEER_SERVICE;
 use bailiwick_rpc::preface::{ClientHello, Refusal, RefusalCode};
 use bailiwick_rpc::server::{Connection, Handler};
@@ -15,9 +16,9 @@ use tarpc::context::Context;
 use tokio::time::sleep;
 use tracing::{error, info, warn};
 
-use super::decide::{Obstacle, decide};
-use super::{POLL_INTERVAL, query_listed_members};
-use crate::config::{Config, InitialMember};
+use super::decide::{EmptyNode, Obstacle, decide};
+use super::{POLL_INTERVAL, query_members};
+use crate::config::Config;
 
 /// How often an unchanged obstacle is logged again.
 const REMINDER_INTERVAL: Duration = Duration::from_secs(60);
@@ -25,23 +26,22 @@ const REMINDER_INTERVAL: Duration = Duration::from_secs(60);
 /// The state of a waiting node, and the handler of its peer listener. Clones share the state.
 #[derive(Clone)]
 pub(crate) struct WaitingNode {
-    initial_id: u64,
-    member: Arc<InitialMember>,
+    config: Arc<Config>,
     obstacle: Arc<ArcSwap<Option<Obstacle>>>,
 }
 
 impl WaitingNode {
-    pub fn new(initial_id: u64, member: &InitialMember) -> Self {
+    pub fn new(config: &Config) -> Self {
         let obstacle = Arc::new(ArcSwap::from_pointee(None));
-        Self { initial_id, member: Arc::new(member.clone()), obstacle }
+        Self { config: Arc::new(config.clone()), obstacle }
     }
 
     /// Asks the other members until an ID is safe to take, and returns it.
-    pub async fn wait_for_id(&self, config: &Config, tls: &PeerTls) -> u64 {
+    pub async fn wait_for_id(&self, net: &dyn Net, tls: &PeerTls) -> u64 {
         let mut logged_at = Instant::now();
         loop {
-            let answers = query_listed_members(config, tls).await;
-            let obstacle = match decide(self.initial_id, &self.member.peer, &answers) {
+            let answers = query_members(&self.config, net, tls).await;
+            let obstacle = match decide(EmptyNode::of(&self.config), &answers) {
                 Ok(node) => {
                     info!(node, "node ID assigned");
                     return node;
@@ -53,7 +53,7 @@ impl WaitingNode {
             let has_changed = (*previous).as_ref() != Some(&obstacle);
             if has_changed || logged_at.elapsed() >= REMINDER_INTERVAL {
                 logged_at = Instant::now();
-                log(&obstacle, &self.member);
+                log(&obstacle, &self.config);
             }
 
             sleep(POLL_INTERVAL).await;
@@ -61,10 +61,10 @@ impl WaitingNode {
     }
 }
 
-fn log(obstacle: &Obstacle, member: &InitialMember) {
-    let message = obstacle.message(member);
+fn log(obstacle: &Obstacle, config: &Config) {
+    let message = obstacle.message(config);
     match obstacle {
-        Obstacle::Lost { .. } | Obstacle::StaleData => error!("{message}"),
+        Obstacle::Lost { .. } | Obstacle::IdRetired | Obstacle::StaleData => error!("{message}"),
         Obstacle::WitnessLost => warn!("{message}"),
         Obstacle::Unreachable(_) | Obstacle::NotMember | Obstacle::NoLeader => {
             info!("{message}");
@@ -85,7 +85,7 @@ impl Handler<PeerIdentity> for WaitingNode {
             return Ok(());
         }
         let message = match &*self.obstacle.load_full() {
-            Some(obstacle) => obstacle.message(&self.member),
+            Some(obstacle) => obstacle.message(&self.config),
             None => "the node has no data, and is starting".to_owned(),
         };
         Err(Refusal::new(RefusalCode::WAITING, message))

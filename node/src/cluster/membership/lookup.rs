@@ -36,10 +36,11 @@ pub async fn look_up(cluster: &Cluster, member: &MemberRef) -> Result<MemberDeta
         Err(_) => status().await.err(),
     };
 
-    // A named node that has lost its data refuses that request, but reports the loss in discovery.
+    // A node that has lost its data refuses that request, but reports the loss in discovery.
     if let Some(error) = error {
+        let peers = &consensus.peers;
         let description =
-            discovery::request_description(consensus.peers.tls().peers(), &details.peer).await;
+            discovery::request_description(peers.net(), peers.tls().peers(), &details.peer).await;
         details.is_lost |= description.is_ok_and(|node| node.lost == Some(id));
         details.error = Some(error.to_string());
     }

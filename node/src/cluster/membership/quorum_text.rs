@@ -48,18 +48,15 @@ pub(super) fn effect(before: usize, after: usize) -> Vec<String> {
     lines
 }
 
-/// Describes the quorum of `count` voters, of which some are unreachable and others respond but are
-/// `empty`. Returns an empty text if there are no voters yet.
-pub fn quorum_line(count: usize, unreachable: usize, empty: usize) -> String {
+/// Describes the quorum of `count` voters, of which some are unreachable. Returns an empty text if
+/// there are no voters yet.
+pub fn quorum_line(count: usize, unreachable: usize) -> String {
     let mut summary = quorum(count);
-    for (number, condition) in [(unreachable, "unreachable"), (empty, "without data")] {
-        if number > 0 {
-            summary += &format!(", {number} {condition}");
-        }
+    if unreachable > 0 {
+        summary += &format!(", {unreachable} unreachable");
     }
 
-    let absent = unreachable + empty;
-    match (count, absent, tolerated(count).checked_sub(absent)) {
+    match (count, unreachable, tolerated(count).checked_sub(unreachable)) {
         (0, ..) => String::new(),
         (_, 0, _) => format!("{summary}; tolerates {}", failures(tolerated(count))),
         (_, _, Some(remaining)) => format!("{summary}; tolerates {} now", failures(remaining)),

@@ -337,21 +337,14 @@ fn leadership_transfers_only_to_caught_up_voters() {
 
 #[test]
 fn quorum_descriptions_and_alarms() {
-    assert_eq!(quorum_line(0, 0, 0), "");
-    assert_eq!(quorum_line(1, 0, 0), "1 voter, quorum 1; tolerates no failures");
-    assert_eq!(quorum_line(5, 0, 0), "5 voters, quorum 3; tolerates 2 failures");
-    assert_eq!(quorum_line(5, 1, 0), "5 voters, quorum 3, 1 unreachable; tolerates 1 failure now");
+    assert_eq!(quorum_line(0, 0), "");
+    assert_eq!(quorum_line(1, 0), "1 voter, quorum 1; tolerates no failures");
+    assert_eq!(quorum_line(5, 0), "5 voters, quorum 3; tolerates 2 failures");
+    assert_eq!(quorum_line(5, 1), "5 voters, quorum 3, 1 unreachable; tolerates 1 failure now");
+    assert_eq!(quorum_line(3, 1), "3 voters, quorum 2, 1 unreachable; tolerates no failures now");
     assert_eq!(
-        quorum_line(3, 1, 0),
-        "3 voters, quorum 2, 1 unreachable; tolerates no failures now"
-    );
-    assert_eq!(
-        quorum_line(3, 2, 0),
+        quorum_line(3, 2),
         "3 voters, quorum 2, 2 unreachable: writes are unavailable until quorum is restored"
-    );
-    assert_eq!(
-        quorum_line(5, 1, 1),
-        "5 voters, quorum 3, 1 unreachable, 1 without data; tolerates no failures now"
     );
     let alarm = |voters: &[u64], silent: &[u64]| {
         let mut state = cluster(voters, &[]);

@@ -13,8 +13,8 @@ use bailiwick_pdp::freshness::wall_clock;
 use bailiwick_rpc::net::Net;
 use bailiwick_storage::engine::Database;
 use bailiwick_storage::{
-    AuditReader, Driver, Fault, IdentityExpectation, LeaderId, LogReader, MemoryDisk, Opened,
-    Storage, TypeConfig, UsageRead, UsageStore, Views,
+    AuditReader, Driver, Fault, Identity, IdentityExpectation, LeaderId, LogReader, MemoryDisk,
+    Opened, Storage, TypeConfig, UsageRead, UsageStore, Views,
 };
 use futures::stream::{self, BoxStream};
 use futures::{FutureExt, StreamExt};
@@ -173,7 +173,12 @@ impl Host for Run {
         Arc::new(Network)
     }
 
-    fn open_storage(&self, _: &Path, owner: &IdentityExpectation) -> Result<Opened, Fault> {
+    fn open_storage(&self, directory: &Path, owner: &IdentityExpectation) -> Result<Opened, Fault> {
+        // As on a real disk, this file tells a later start that the directory is not empty.
+        if Identity::read(directory)?.is_none() {
+            Identity::new(owner).write(directory)?;
+        }
+
         let node = owner.node;
         let mut opened = Storage::open_disk(&self.disk, Driver::Thread).inspect_err(|fault| {
             let reason = format_args!("node {node}: {fault}");

@@ -51,7 +51,7 @@ pub async fn lose_data(world: &'static World, machine: usize, loss: DataLoss) {
 pub async fn replace(world: &'static World, machine: usize, removes_first: bool) {
     world.history.borrow_mut().count_fault("Replacement");
     let old = world.node(machine).expect("a node").config.node;
-    let spare = (1..).find(|index| !world.installed().contains(index)).expect("a spare machine");
+    let spare = world.spare();
     let add = |id, machine| {
         let (peer, client) = addresses(machine);
         MemberChange::Add { id, peer, client }

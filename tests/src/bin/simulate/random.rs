@@ -15,6 +15,7 @@ use tokio::time::{sleep, timeout};
 use crate::faults::Fault;
 use crate::invariants::{Invariant, ensure};
 use crate::operator::{self, DataLoss};
+use crate::scenarios::lost_data::{self, Outsider};
 use crate::scheduler::now;
 use crate::trace;
 use crate::workload::{Workload, allocation};
@@ -42,7 +43,7 @@ pub fn settings() -> Settings {
     }
 
     let nodes = if random_ratio(1, 3) { 5 } else { 3 };
-    Settings { nodes, late_nodes: 0, config }
+    Settings { nodes, config }
 }
 
 pub async fn run(world: &'static World, workload: &'static Workload) {
@@ -51,6 +52,10 @@ pub async fn run(world: &'static World, workload: &'static Workload) {
     }
     workload.start();
     for _ in 0..ROUNDS {
+        if random_ratio(1, 10) {
+            let outsider = if random_ratio(1, 2) { Outsider::Voter } else { Outsider::Leader };
+            lost_data::beside(outsider, world, workload).await;
+        }
         round(world, workload).await;
     }
 }

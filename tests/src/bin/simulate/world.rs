@@ -34,8 +34,6 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 #[derive(Clone, Debug)]
 pub struct Settings {
     pub nodes: usize,
-    /// How many of the initial members are left for the run to install.
-    pub late_nodes: usize,
     /// More lines for each node's configuration file, in which `{machine}` is its machine's index.
     pub config: String,
 }
@@ -108,7 +106,7 @@ impl World {
 
     /// Starts the initial members on empty disks, and waits until the cluster has formed.
     pub async fn form_cluster(&'static self) {
-        for machine in 1..=self.settings.nodes - self.settings.late_nodes {
+        for machine in 1..=self.settings.nodes {
             self.install(machine);
         }
         self.converge().await;
@@ -121,6 +119,11 @@ impl World {
     /// The operator's client for one machine.
     pub fn direct(&self, machine: usize) -> &Client {
         &self.direct[machine - 1]
+    }
+
+    /// A machine without a node.
+    pub fn spare(&self) -> usize {
+        (1..).find(|index| !self.installed().contains(index)).expect("a spare machine")
     }
 
     /// The machines that have a node, running or not.

@@ -1,54 +1,83 @@
-//! A node loses its data while every peer that could recognise the loss is down.
+//! A node loses its data, and then meets a voter that cannot recognise the loss.
 
 use std::time::Duration;
 
 use bailiwick_client::Change;
 use bailiwick_rpc::api::MemberChange;
-use tokio::task::spawn_local;
+use rand::rng;
+use rand::seq::SliceRandom;
 
-use super::change;
 use crate::faults::Fault;
-use crate::node::Crash;
 use crate::operator::{self, DataLoss, change_members};
 use crate::workload::{Workload, allocation};
 use crate::world::{World, eventually};
 
 /// Long enough for several elections.
-const ELECTIONS_WAIT: Duration = Duration::from_secs(20);
+const ELECTIONS_WAIT: Duration = Duration::from_secs(10);
 
-pub async fn late_member(world: &'static World, workload: &Workload) {
-    let (former_leader, successor, late) = (1, 2, 3);
-    kill_after_handover(world, former_leader, successor).await;
+/// The voter that has never met the wiped node, and lacks a change that it acknowledged.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Outsider {
+    /// It was down, and needs the wiped node's vote.
+    Voter,
+    /// It was paused as the leader, and needs the wiped node to acknowledge its entries.
+    Leader,
+}
 
-    // Only the successor and the late member have this change.
-    world.install(late);
-    change(world, workload, successor).await;
+/// Wipes a new voter, and leaves it with the outsider while the witness of its data is down. The
+/// invariants fail if the two commit anything. Needs a healthy cluster, and leaves one.
+pub async fn beside(kind: Outsider, world: &'static World, workload: &Workload) {
+    world.history.borrow_mut().count_fault("UnrecognisedLoss");
+    let witness = world.leader().expect("a leader");
+    let mut followers = world.installed();
+    followers.retain(|machine| *machine != witness);
+    followers.shuffle(&mut rng());
+    let outsider = followers[0];
+    let wiped = world.spare();
 
-    world.crash(successor, Crash::Kill);
-    operator::lose_data(world, late, DataLoss::Wiped).await;
-    world.start_node(former_leader);
+    let separation = Fault::OneWayPartition([(outsider, wiped), (wiped, outsider)].into());
+    separation.begin(world).await;
+    operator::replace(world, followers[1], false).await;
+    commit_through(outsider, world, workload).await;
+
+    let absence = match kind {
+        Outsider::Voter => Fault::Kill(vec![outsider]),
+        Outsider::Leader => {
+            make_leader(outsider, world).await;
+            Fault::Pause(outsider)
+        }
+    };
+    absence.begin(world).await;
+    commit_through(witness, world, workload).await;
+
+    let outage = Fault::Kill(vec![witness]);
+    outage.begin(world).await;
+    operator::lose_data(world, wiped, DataLoss::Wiped).await;
+    separation.end(world).await;
+    absence.end(world).await;
 
     let attempt = Change { timeout: Some(ELECTIONS_WAIT), ..Change::new(allocation()) };
-    let answer = workload.submit(world.direct(former_leader), attempt).await;
-    assert!(answer.revision().is_none(), "a node that lacks a change was elected: {answer:?}");
+    workload.submit(world.direct(outsider), attempt).await;
 
-    world.start_node(successor);
-    operator::replace(world, late, true).await;
+    outage.end(world).await;
+    operator::replace(world, wiped, true).await;
     world.converge().await;
 }
 
-/// Transfers leadership, and kills the former leader before it receives its successor's first entry.
-async fn kill_after_handover(world: &'static World, leader: usize, successor: usize) {
-    let delay = Fault::NetworkDelay(leader, Duration::from_millis(150));
-    delay.begin(world).await;
-    spawn_local(change_members(world, MemberChange::Transfer { to: Some(successor as u64) }));
+async fn commit_through(machine: usize, world: &World, workload: &Workload) {
+    eventually("a change is committed", async || {
+        let answer = workload.submit(world.direct(machine), Change::new(allocation())).await;
+        answer.revision().map(drop).ok_or(format!("{answer:?}"))
+    })
+    .await;
+}
 
-    eventually("the successor is elected", async || {
-        let state = world.status(successor).await?.state;
+async fn make_leader(machine: usize, world: &World) {
+    let to = world.node(machine).map(|node| node.config.node);
+    eventually("the outsider leads", async || {
+        change_members(world, MemberChange::Transfer { to }).await;
+        let state = world.status(machine).await?.state;
         if state == "leader" { Ok(()) } else { Err(state) }
     })
     .await;
-
-    world.crash(leader, Crash::Kill);
-    delay.end(world).await;
 }

@@ -4,7 +4,7 @@
 mod determinism;
 mod failover;
 mod followers;
-mod lost_data;
+pub mod lost_data;
 mod openraft;
 mod outages;
 pub mod raise;
@@ -15,6 +15,7 @@ use clap::ValueEnum;
 
 use crate::workload::{Workload, allocation};
 use crate::world::{Settings, World};
+use lost_data::Outsider;
 
 /// A scripted run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
@@ -39,8 +40,10 @@ pub enum Scenario {
     FalseAlarm,
     /// A restarted node that its peers cannot reach is not ready
     UnreachableNode,
-    /// A member that started late loses its disk, and does not elect the former leader
-    LateMember,
+    /// A wiped node does not elect a voter that it has never met
+    WipedVoter,
+    /// A wiped node does not confirm a deposed leader that it has never met
+    DeposedLeader,
     /// Schedules run once across a leader change, unless their author has lost the right
     Schedules,
     /// A follower acknowledges a snapshot of entries that it has not synced, and loses power
@@ -79,8 +82,7 @@ impl Scenario {
         };
         let nodes =
             if matches!(self, Self::KilledLeaderOfFive | Self::SlowFailover) { 5 } else { 3 };
-        let late_nodes = usize::from(self == Self::LateMember);
-        Settings { nodes, late_nodes, config: config.to_owned() }
+        Settings { nodes, config: config.to_owned() }
     }
 
     pub async fn run(self, world: &'static World, workload: &'static Workload) {
@@ -96,7 +98,8 @@ impl Scenario {
             Self::ShorterLog => failover::shorter_log(world, workload).await,
             Self::FalseAlarm => failover::false_alarm(world, workload).await,
             Self::UnreachableNode => outages::unreachable_node(world, workload).await,
-            Self::LateMember => lost_data::late_member(world, workload).await,
+            Self::WipedVoter => lost_data::beside(Outsider::Voter, world, workload).await,
+            Self::DeposedLeader => lost_data::beside(Outsider::Leader, world, workload).await,
             Self::Schedules => schedules::across_a_leader_change(world, workload).await,
             Self::CoveredSnapshot => openraft::covered_snapshot(world, workload).await,
             Self::FailedTransfer => openraft::failed_transfer(world, workload).await,
