@@ -176,7 +176,9 @@ impl AuthLog {
         let leaf = chain.and_then(<[_]>::first);
         let reason = if refusal.code == RefusalCode::CREDENTIAL {
             Reason::of_presented(hello.token.is_some(), leaf.is_some())
-        } else if [RefusalCode::CLUSTER, RefusalCode::FORGOT].contains(&refusal.code) {
+        } else if [RefusalCode::CLUSTER, RefusalCode::FOREIGN, RefusalCode::FORGOT]
+            .contains(&refusal.code)
+        {
             Reason::PeerRefused
         } else {
             return;

@@ -45,6 +45,14 @@ pub enum ConnectError {
 }
 
 impl ConnectError {
+    /// The node's refusal, if it has sent one.
+    pub fn refusal(&self) -> Option<&Refusal> {
+        match self {
+            Self::Refused { refusal, .. } => Some(refusal),
+            Self::Unreachable { .. } | Self::Tls { .. } | Self::Protocol { .. } => None,
+        }
+    }
+
     /// Whether the failure is transient, so that a retry on the same node may succeed.
     pub fn is_passing(&self) -> bool {
         match self {

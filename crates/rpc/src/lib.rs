@@ -2,9 +2,9 @@
 //! which requests exist. This crate knows nothing of a command's meaning, or of failover.
 //!
 //! Read `limits` first. `codec` and `transport` encode and frame messages. `token`, `identity`,
-//! `certs`, `tls` and `renewal` authenticate. `preface`, `compatibility`, `net`, `connect`,
-//! `accept` and `server` set up connections. `api`, `reports`, `call` and `services` define the
-//! requests of clients, and `peer` and `discovery` those between nodes.
+//! `certs`, `tls` and `renewal` authenticate. `preface`, `cluster_id`, `compatibility`, `net`,
+//! `connect`, `accept` and `server` set up connections. `api`, `reports`, `call` and `services`
+//! define the requests of clients, and `peer` and `discovery` those between nodes.
 
 pub mod limits;
 
@@ -22,6 +22,7 @@ pub mod token;
 
 pub mod accept;
 pub mod auth_log;
+pub mod cluster_id;
 pub mod compatibility;
 pub mod connect;
 pub mod net;

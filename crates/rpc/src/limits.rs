@@ -6,10 +6,12 @@
 
 use std::time::Duration;
 
-/// Maximum size of a request or a response.
+/// Maximum size of a request or a response. Clients fail a larger request with `bad_request`, and
+/// do not send it. A node closes a connection that announces one.
 ///
 /// Raft appends are split at 4 MiB and import batches at 1 MiB. Twice the larger size leaves space
-/// for field names, and bounds the memory that one frame takes in the receiver.
+/// for field names, and bounds the memory that one frame takes in the receiver. A node cannot
+/// answer a larger frame, because the request ID is inside it.
 // limits.md: protocol
 pub const FRAME_BYTES_MAX: usize = 8 * 1024 * 1024;
 

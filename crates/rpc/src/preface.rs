@@ -12,6 +12,7 @@ use bailiwick_model::version::RULES;
 use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
+use crate::cluster_id::ClusterId;
 use crate::codec::{decode, encode};
 use crate::compatibility::PeerVersions;
 use crate::limits::{CLIENT_NAME_BYTES_MAX, PREFACE_BYTES_MAX};
@@ -57,6 +58,10 @@ pub struct ClientHello {
     /// Which node it is, if it is a node.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub claim: Option<NodeClaim>,
+    /// The identity of its cluster, if it is a node with a state. Release 9dcfe096 states only
+    /// `incarnation`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cluster_id: Option<ClusterId>,
 }
 
 /// What a connecting node states about itself. A shared certificate does not contain this.
@@ -85,6 +90,7 @@ impl ClientHello {
             reads_compressed: false,
             versions: (service == PEER_SERVICE).then(|| PeerVersions::of_state(None)),
             claim: None,
+            cluster_id: None,
         }
     }
 
@@ -109,6 +115,11 @@ impl ClientHello {
         Self { incarnation, ..self }
     }
 
+    /// States the identity of the node's cluster, including its incarnation.
+    pub fn of_cluster(self, cluster_id: Option<ClusterId>) -> Self {
+        Self { cluster_id, incarnation: cluster_id.map_or(0, |id| id.incarnation), ..self }
+    }
+
     /// Sets the access token.
     pub fn with_token(mut self, token: Option<Token>) -> Self {
         self.token = token;
@@ -122,6 +133,27 @@ impl ClientHello {
             .filter(|c| c.is_ascii_graphic() || *c == ' ')
             .take(CLIENT_NAME_BYTES_MAX)
             .collect()
+    }
+
+    /// Fails if the client is a node of another cluster than the responding `node`, whose identity
+    /// is `own`. Both ends log the message, so it names the nodes by ID.
+    pub(crate) fn ensure_same_origin(
+        &self,
+        node: u64,
+        own: Option<ClusterId>,
+    ) -> Result<(), Refusal> {
+        let (Some(own), Some(theirs), Some(claim)) = (own, self.cluster_id, &self.claim) else {
+            return Ok(());
+        };
+        if own.has_origin_of(theirs) {
+            return Ok(());
+        }
+
+        let message = format!(
+            "node {node} belongs to another cluster ({own}) than node {} ({theirs})",
+            claim.node
+        );
+        Err(Refusal::new(RefusalCode::FOREIGN, message))
     }
 
     /// Returns the newest protocol version that both sides support.
@@ -192,6 +224,9 @@ pub struct Accepted {
     /// one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub stale_after_ms: Option<u64>,
+    /// As in [`ClientHello`].
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cluster_id: Option<ClusterId>,
 }
 
 /// Why a server refuses a connection.
@@ -204,12 +239,16 @@ pub struct Refusal {
     pub message: String,
     /// The available services, if the requested one is unknown.
     pub services: Vec<String>,
+    /// As in [`ClientHello`]. A client that its own cluster refuses needs this, so that it does not
+    /// turn to another cluster that accepts it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cluster_id: Option<ClusterId>,
 }
 
 impl Refusal {
     /// Creates a refusal.
     pub fn new(code: RefusalCode, message: impl Into<String>) -> Self {
-        Self { code, message: message.into(), services: Vec::new() }
+        Self { code, message: message.into(), services: Vec::new(), cluster_id: None }
     }
 
     /// Refuses an unknown service, and lists the known ones.
@@ -222,6 +261,7 @@ impl Refusal {
                 known.join(", ")
             ),
             services: known.iter().map(|name| (*name).to_owned()).collect(),
+            cluster_id: None,
         }
     }
 }
@@ -250,8 +290,10 @@ impl RefusalCode {
     pub const SERVICE: Self = Self(std::borrow::Cow::Borrowed("service"));
     /// No credential, an unknown one, or one that was revoked.
     pub const CREDENTIAL: Self = Self(std::borrow::Cow::Borrowed("credential"));
-    /// A node of another cluster or of another incarnation of this one, or a certificate that names
-    /// no node.
+    /// A node of a cluster with the same name and certificates, which was formed separately.
+    pub const FOREIGN: Self = Self(std::borrow::Cow::Borrowed("foreign"));
+    /// A node of a cluster with another name or of another incarnation of this one, or a
+    /// certificate that names no node.
     pub const CLUSTER: Self = Self(std::borrow::Cow::Borrowed("cluster"));
     /// Too many connections: try another node.
     pub const BUSY: Self = Self(std::borrow::Cow::Borrowed("busy"));

@@ -24,6 +24,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::debug;
 
 use crate::accept::{self, GaugeGuard, Stats, accept_connections};
+use crate::cluster_id::ClusterId;
 use crate::compatibility::PeerVersions;
 use crate::limits::{HANDSHAKE_TIMEOUT, PREFACE_TIMEOUT};
 use crate::net::{BoxIo, Listener};
@@ -90,6 +91,11 @@ pub trait Handler<I>: Send + Sync + 'static {
 
     /// The cluster versions to state in the preface. Only the peer listener has them.
     fn versions(&self) -> Option<PeerVersions> {
+        None
+    }
+
+    /// The identity of the node's cluster, if the node has a state.
+    fn cluster_id(&self) -> Option<ClusterId> {
         None
     }
 
@@ -376,6 +382,7 @@ where
         // the authentication log, or for an incompatible peer by the handler.
         debug!(from, code = %refusal.code, reason = refusal.message, "connection refused");
 
+        let refusal = Refusal { cluster_id: self.handler.cluster_id(), ..refusal };
         preface::send(io, &ServerHello::Refused(refusal)).await?;
         io.shutdown().await
     }
@@ -389,6 +396,7 @@ where
     ) -> Result<(u16, T::Identity, H::Admitted, OwnedSemaphorePermit), Refusal> {
         let protocol = hello.agree()?;
         let who = self.tls.identify(io.get_ref().1.peer_certificates(), hello)?;
+        hello.ensure_same_origin(self.name.node, self.handler.cluster_id())?;
 
         let services = self.handler.services();
         if !services.contains(&hello.service.as_str()) {
@@ -418,6 +426,7 @@ where
             rules: RULES,
             folder: self.name.folder.clone(),
             versions: self.handler.versions(),
+            cluster_id: self.handler.cluster_id(),
         }
     }
 }

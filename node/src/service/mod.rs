@@ -52,6 +52,7 @@ use bailiwick_reads::matrix::LayoutCache;
 use bailiwick_reads::redact;
 use bailiwick_rpc::accept::Stats;
 use bailiwick_rpc::api::*;
+use bailiwick_rpc::cluster_id::ClusterId;
 use bailiwick_rpc::identity::CallerIdentity;
 use bailiwick_storage::{AuditReader, UsageRead, UsageStore, Views};
 use tokio::sync::Semaphore;
@@ -186,6 +187,11 @@ impl Service {
     /// Admits a connection that is authenticated once, when it opens.
     pub fn open_session(&self, caller: &CallerIdentity) -> Result<Session, Error> {
         Session::open(&self.0.pdp, caller)
+    }
+
+    /// The identity of the node's cluster, once the node has a state.
+    pub fn cluster_id(&self) -> Option<ClusterId> {
+        ClusterId::of(&self.0.views.policy().state)
     }
 
     /// The staleness in milliseconds above which a decision is a stale answer, if any are served.

@@ -34,7 +34,8 @@ pub struct NodeStatus {
     #[serde(default)]
     pub cluster: String,
     /// The node's Raft state: `leader`, `follower`, `candidate`, `learner` or `shutdown`. It is
-    /// `waiting` until the node has joined a cluster.
+    /// `waiting` until the node has joined a cluster. With `error`, it is `unreachable`, or
+    /// `foreign` if a node of another cluster responds at the member's address.
     #[serde(default)]
     pub state: String,
     /// `voter` or `learner`. It is `none` until the node has joined, and `removed` after its
@@ -116,6 +117,16 @@ pub struct NodeStatus {
     /// The message of each active alarm.
     #[serde(default)]
     pub alarms: Vec<String>,
+}
+
+impl NodeStatus {
+    /// The `state` of a member at whose address a node of another cluster responds.
+    pub const FOREIGN: &'static str = "foreign";
+
+    /// Whether a node of another cluster responds at the member's address.
+    pub fn is_foreign(&self) -> bool {
+        self.state == Self::FOREIGN
+    }
 }
 
 /// The status of all members, as one node has collected it.

@@ -11,6 +11,7 @@ use bailiwick_pdp::Error;
 use bailiwick_policy::version::RULES;
 use bailiwick_rpc::api::*;
 use bailiwick_rpc::call::CALL_SERVICE;
+use bailiwick_rpc::cluster_id::ClusterId;
 use bailiwick_rpc::identity::{CallerIdentity, Source};
 use bailiwick_rpc::preface::{ClientHello, Refusal, RefusalCode};
 use bailiwick_rpc::server::{Connection, Handler};
@@ -39,6 +40,10 @@ impl Handler<CallerIdentity> for RpcApi {
             previous_release::BROWSE_SERVICE,
             previous_release::REPORTS_SERVICE,
         ]
+    }
+
+    fn cluster_id(&self) -> Option<ClusterId> {
+        self.0.cluster_id()
     }
 
     fn stale_after_ms(&self) -> Option<u64> {
