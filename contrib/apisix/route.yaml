@@ -1,20 +1,19 @@
 # APISIX in standalone mode (conf/apisix.yaml). The route authorizes each request with Bailiwick.
 # Requires APISIX 3.16 or later: earlier versions copy a decoded line break into the headers of the
 # authorization request.
-# In conf/config.yaml, set `apisix.ssl.ssl_trusted_certificate` to the cluster's CA certificate.
+# In conf/config.yaml, set `nginx_config.http_configuration_snippet` to
+# `include /PATH/TO/bailiwick.conf;`. APISIX itself is not tested: only that file is, in plain nginx.
 # Also set `nginx_config.http.underscores_in_headers` to "off", because some servers read
 # `X_Bailiwick_Subject` as `X-Bailiwick-Subject`.
 routes:
   - uri: /*
     plugins:
       forward-auth:
-        # `forward-auth` makes one attempt, and has no health checks. This name must lead to a load
-        # balancer that uses only nodes whose `/readyz` succeeds, such as a Kubernetes Service.
-        # With the nodes' own addresses, a share of the requests fails while one node is down.
-        uri: https://bailiwick.example:7420/authorize/forwarded
-        ssl_verify: true
+        # `forward-auth` makes one attempt, so it asks the listener in `bailiwick.conf`, which retries.
+        uri: http://127.0.0.1:8482/authorize/forwarded
         request_method: GET
-        timeout: 1000
+        # Long enough for an attempt on each node.
+        timeout: 4000
         status_on_error: 503
         # The last two are for the decision log.
         request_headers: [Authorization, X-Request-ID, traceparent]
@@ -24,7 +23,7 @@ routes:
           # `/orders/42`.
           X-Forwarded-Uri: $real_request_uri
         upstream_headers: [X-Bailiwick-Subject, X-Bailiwick-Obligations, X-Bailiwick-Places, X-Bailiwick-Stale]
-        client_headers: [X-Bailiwick-Reason, WWW-Authenticate]
+        client_headers: [X-Bailiwick-Reason, WWW-Authenticate, Retry-After]
       proxy-rewrite:
         # Passes the API exactly the URI that was checked, instead of decoding and re-encoding it.
         use_real_request_uri_unsafe: true

@@ -1,6 +1,10 @@
 # Envoy Gateway (Kubernetes Gateway API). Every route of the Gateway `eg` authorizes requests with
 # Bailiwick over gRPC. Requires Envoy Gateway 1.8 or later, which introduced `mergeType`.
 #
+# The file suits Envoy up to 1.40, which Envoy Gateway 1.8 to 1.10 deploy. With Envoy 1.41, an attempt
+# has no timeout of its own, so a frozen node fails the checks that are sent to it until it is ejected.
+# The controller is not tested: only Envoy 1.40 is, with the retry and ejection settings below.
+#
 # A route's own SecurityPolicy replaces this one and leaves the route unprotected, unless it has
 # `mergeType: StrategicMerge` and no `extAuth`. Anyone who can create a SecurityPolicy can therefore
 # disable authorization.
@@ -28,19 +32,24 @@ spec:
     failOpen: false
     # If no node responds, the defaults would be 403 after ten seconds.
     statusOnError: 503
-    timeout: 1s
+    timeout: 3s
     grpc:
       backendRefs:
       - name: bailiwick
         port: 7420
-      # Retry in-flight checks when a node stops.
       backendSettings:
+        # Retry if a node is down, is silent or cannot decide. The controller lets a retry choose
+        # the same node again, so eject a node at its first failure, and allow for a few more.
         retry:
-          numRetries: 2
-          retryOn: { triggers: [connect-failure, refused-stream, reset] }
+          numRetries: 8
+          retryOn: { triggers: [connect-failure, refused-stream, reset, unavailable] }
           # Keep `maxInterval`: without it the controller drops the whole update, and the proxy runs
-          # without authorization. Envoy also uses it as the timeout of each attempt.
-          perRetry: { backOff: { baseInterval: 1ms, maxInterval: 500ms } }
+          # without authorization. Envoy up to 1.40 also uses it as the timeout of each attempt.
+          perRetry: { backOff: { baseInterval: 2ms, maxInterval: 1s } }
+        healthCheck:
+          passive: { consecutive5XxErrors: 1, maxEjectionPercent: 50, interval: 1s, baseEjectionTime: 5s }
+        # An attempt's timeout starts only once it has a connection. The default is ten seconds.
+        timeout: { tcp: { connectTimeout: 200ms } }
 ---
 # Prevent callers from spoofing their address. If the gateway is behind a load balancer, take
 # `X-Forwarded-For` out of this list and configure `clientIPDetection`. A Gateway can have only one
@@ -60,9 +69,8 @@ spec:
     earlyRequestHeaders:
       remove: [X-Forwarded-For, X-Real-IP, Forwarded]
 ---
-# This Service must resolve to the nodes' HTTP listeners (`web_listen`). A node that cannot decide
-# says so in a successful gRPC reply, which Envoy does not retry. The pods therefore need this probe,
-# and the Service must not set `publishNotReadyAddresses`:
+# This Service must resolve to the nodes' HTTP listeners (`web_listen`). An ejection lasts only
+# seconds, so the pods need this probe, and the Service must not set `publishNotReadyAddresses`:
 #   readinessProbe:
 #     httpGet: { path: /readyz, port: 7420, scheme: HTTPS }
 #     periodSeconds: 1

@@ -1,5 +1,7 @@
 # Envoy authorizes each request with Bailiwick over gRPC. docs/guides/envoy.md explains how to get
 # `bailiwick-ca.pem` and the gateway's key.
+# Tested with Envoy 1.40. No setting here depends on `max_interval` being the timeout of an attempt,
+# which ends with 1.41, so the file should suit that version too.
 static_resources:
   listeners:
   - name: gateway
@@ -58,18 +60,19 @@ static_resources:
               # Send the caller's client certificate, if the listener requests one.
               include_peer_certificate: true
               grpc_service:
-                timeout: 0.2s
+                timeout: 3s
                 envoy_grpc: { cluster_name: bailiwick }
                 initial_metadata:
                 - key: x-bailiwick-key
                   value: "%ENVIRONMENT(BAILIWICK_KEY)%"
-                # Retry in-flight checks on another node when a node stops. This policy has no
-                # effect if it is placed under `envoy_grpc`.
+                # The timeout of each attempt. Envoy 1.40 has no field for it.
+                - key: x-envoy-upstream-rq-per-try-timeout-ms
+                  value: "1000"
+                # Retry on another node if one is down, is silent or cannot decide. This policy has
+                # no effect if it is placed under `envoy_grpc`.
                 retry_policy:
-                  retry_on: connect-failure,refused-stream,reset
+                  retry_on: connect-failure,refused-stream,reset,unavailable
                   num_retries: 2
-                  # Envoy also uses `max_interval` as the timeout of each attempt. Its default, ten
-                  # times the base, would abandon every check that takes longer than 10 ms.
                   retry_back_off: { base_interval: 0.001s, max_interval: 0.1s }
                   retry_host_predicate:
                   - name: envoy.retry_host_predicates.previous_hosts
@@ -86,6 +89,8 @@ static_resources:
     type: STRICT_DNS
     lb_policy: LEAST_REQUEST
     connect_timeout: 0.2s
+    # By default, Envoy retries only three checks at a time.
+    circuit_breakers: { thresholds: [{ max_retries: 1024 }] }
     # Disable panic mode, in which Envoy would also use unhealthy nodes once fewer than half are
     # healthy.
     common_lb_config: { healthy_panic_threshold: { value: 0 } }

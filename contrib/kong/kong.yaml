@@ -8,6 +8,7 @@
 # `untrusted_lua_sandbox_requires = resty.http` instead.
 # The last setting is needed because some servers read `X_Bailiwick_Subject` as
 # `X-Bailiwick-Subject`.
+# Kong itself is not tested: only the function is, against stand-ins for Kong's API.
 _format_version: "3.0"
 services:
 - name: api
@@ -32,13 +33,19 @@ services:
         if not key or key == "" then
           return kong.response.exit(503, { code = 4001, reason = "gateway_without_key" })
         end
+        -- The nodes' HTTP listeners (`web_listen`). List each node: with one name for all of them,
+        -- a retry would get a pooled connection to the node that has just failed.
+        local nodes = { "127.0.0.1:7421", "127.0.0.1:7422", "127.0.0.1:7423" }
+        local first = math.random(#nodes)
         local answer
-        -- Kong rotates through a name's addresses, so each attempt goes to another node. A node
-        -- that cannot decide responds with 503.
-        for _ = 1, 3 do
+        -- Try the next node if one is down, is silent, or cannot decide and responds with 503.
+        for attempt = 1, #nodes do
+          local node = nodes[(first + attempt) % #nodes + 1]
           local http = require("resty.http").new()
           http:set_timeouts(200, 1000, 1000)
-          local response = http:request_uri("https://bailiwick.example:7420/authorize/forwarded", {
+          local response = http:request_uri("https://" .. node .. "/authorize/forwarded", {
+            -- Every node's certificate must contain this name. `localhost` is for the demo cluster.
+            ssl_server_name = "localhost",
             headers = {
               ["X-Bailiwick-Key"] = key,
               ["X-Forwarded-Method"] = kong.request.get_method(),
@@ -62,7 +69,11 @@ services:
           return kong.response.exit(503, { code = 4001, reason = "gateway_refused" })
         end
         if answer.status ~= 200 then
-          return kong.response.exit(answer.status, answer.body, { ["Content-Type"] = "application/json" })
+          return kong.response.exit(answer.status, answer.body, {
+            ["Content-Type"] = "application/json",
+            ["WWW-Authenticate"] = answer.headers["WWW-Authenticate"],
+            ["Retry-After"] = answer.headers["Retry-After"],
+          })
         end
         for _, name in ipairs({ "X-Bailiwick-Subject", "X-Bailiwick-Obligations", "X-Bailiwick-Places", "X-Bailiwick-Stale" }) do
           if (answer.headers[name] or "") ~= "" then

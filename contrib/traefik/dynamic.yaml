@@ -47,9 +47,10 @@ http:
     bailiwick-key:
       headers:
         customRequestHeaders: { X-Bailiwick-Key: '{{ env "BAILIWICK_KEY" }}' }
-    # Retry on another node if one does not respond.
+    # Retry if a node is down, is silent or cannot decide. A retry can choose the same node again,
+    # so together they last until the health check has taken it out.
     bailiwick-again:
-      retry: { attempts: 3 }
+      retry: { attempts: 10, initialInterval: 100ms, status: ["502-504"] }
 
   services:
     # The protected API. Replace it with your own.

@@ -45,26 +45,21 @@ fn envoy_gateway_fails_closed_and_has_a_complete_backoff() {
     let ext_auth = &policy["spec"]["extAuth"];
     assert_eq!(ext_auth["failOpen"], false);
     assert_eq!(ext_auth["statusOnError"], 503);
-    assert_eq!(ext_auth["timeout"], "1s");
+    assert_eq!(ext_auth["timeout"], "3s");
     let backoff = &ext_auth["grpc"]["backendSettings"]["retry"]["perRetry"]["backOff"];
     assert!(backoff["baseInterval"].is_string() && backoff["maxInterval"].is_string(), "{backoff}");
 }
 
-/// Envoy takes the longest backoff as the timeout of each attempt.
 #[test]
-fn envoy_gives_each_attempt_half_of_the_timeout() {
-    let envoy = documents("contrib/envoy/envoy.yaml");
-    let manager = &envoy[0]["static_resources"]["listeners"][0]["filter_chains"][0]["filters"][0];
-    let service = &manager["typed_config"]["http_filters"][0]["typed_config"]["grpc_service"];
-    assert_eq!(service["timeout"], "0.2s");
-    assert_eq!(service["retry_policy"]["retry_back_off"]["max_interval"], "0.1s");
-
-    let gateway = documents("contrib/envoy/envoy-gateway.yaml");
-    let policy = gateway.iter().find(|document| document["kind"] == "SecurityPolicy");
-    let ext_auth = &policy.expect("a SecurityPolicy")["spec"]["extAuth"];
-    let retry = &ext_auth["grpc"]["backendSettings"]["retry"];
-    assert_eq!(ext_auth["timeout"], "1s");
-    assert_eq!(retry["perRetry"]["backOff"]["maxInterval"], "500ms");
+fn apisix_asks_the_listener_that_retries_and_tells_callers_what_to_do() {
+    let apisix = documents("contrib/apisix/route.yaml");
+    let plugin = &apisix[0]["routes"][0]["plugins"]["forward-auth"];
+    assert_eq!(plugin["uri"], "http://127.0.0.1:8482/authorize/forwarded");
+    assert_eq!(plugin["timeout"], 4_000);
+    assert_eq!(
+        plugin["client_headers"],
+        json!(["X-Bailiwick-Reason", "WWW-Authenticate", "Retry-After"])
+    );
 }
 
 #[test]
@@ -81,7 +76,8 @@ fn kongs_function_retries_until_a_node_decides() {
         ("403", "1: 403 from a node"),
         ("refused", "1: 503 gateway_refused"),
         ("503 down 200", "3: forwarded, stale: no"),
-        ("503 401", "2: 401 from a node"),
+        ("503 401", "2: 401 from a node, WWW-Authenticate: Bearer"),
+        ("429", "1: 429 from a node, Retry-After: 2"),
         ("503 down down", "3: 503 from a node"),
         ("down down down", "3: 503 gateway_unanswered"),
     ];

@@ -26,6 +26,7 @@ use serde_json::{Value, json};
 use crate::support::{one_node, settings};
 
 mod discovery;
+mod failover;
 mod flood;
 mod protocols;
 mod proxies;

@@ -9,7 +9,7 @@ use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
 use axum::extract::{Extension, Request, State};
-
+use axum::http::HeaderMap;
 use axum::response::Response;
 use bailiwick_rpc::identity::CallerIdentity;
 use bailiwick_rpc::token;
@@ -38,6 +38,8 @@ const SUBJECT: &str = "subject";
 
 /// The header with the caller's token or key.
 const AUTHORIZATION: &str = "authorization";
+/// The header by which Envoy's own gRPC client marks its requests.
+const FROM_ENVOY: &str = "x-envoy-internal";
 
 /// Headers that are stripped from a permitted call. These are the caller's copies of Bailiwick's
 /// headers, unless the response overwrites them, and the headers with which some frameworks
@@ -78,7 +80,8 @@ pub async fn check(
     let gateway = match authenticate(&pdp, &connection, &request.headers) {
         Ok(gateway) => gateway,
         Err(refusal) => {
-            return respond(&pdp, &connection.refuse(&request.headers, refusal), Vec::new());
+            let answer = connection.refuse(&request.headers, refusal);
+            return respond(&pdp, &request.headers, &answer, Vec::new());
         }
     };
     let attributes = match grpc::read_message::<CheckRequest>(body, REQUEST_BYTES_MAX).await {
@@ -91,26 +94,32 @@ pub async fn check(
     };
     let http = attributes.request.as_ref().and_then(|request| request.http.as_ref());
     let to_strip = http.map(extra_headers_to_strip).unwrap_or_default();
-    respond(
-        &pdp,
-        &result.unwrap_or_else(|refusal| connection.refuse(&request.headers, refusal)),
-        to_strip,
-    )
+    let answer = result.unwrap_or_else(|refusal| connection.refuse(&request.headers, refusal));
+    respond(&pdp, &request.headers, &answer, to_strip)
 }
 
 fn authenticate(
     pdp: &Pdp,
     connection: &Connection,
-    metadata: &axum::http::HeaderMap,
+    metadata: &HeaderMap,
 ) -> Result<CallerIdentity, Refusal> {
     let identity = connection.identity(metadata, headers::gateway_key(metadata)?)?;
     pdp.authenticate_gateway(&identity)?;
     Ok(identity)
 }
 
-fn respond(pdp: &Pdp, answer: &Answer, aliases: Vec<String>) -> Response {
+fn respond(pdp: &Pdp, metadata: &HeaderMap, answer: &Answer, aliases: Vec<String>) -> Response {
     pdp.metrics().count_gateway_response(Protocol::Grpc, answer.outcome.status());
-    grpc::respond(Ok(&response(answer, aliases)))
+    let mut reply = grpc::respond(Ok(&response(answer, aliases)));
+
+    // Envoy retries by the status in a reply's headers, but takes the result from its trailers. So
+    // it tries another node, and after the last attempt still has a denial with its reason. A
+    // failed call would lose the reason, and be permitted under `failure_mode_allow`. Other gRPC
+    // clients may take this header for the result, so they do not get it.
+    if answer.outcome == Outcome::Indeterminate && metadata.contains_key(FROM_ENVOY) {
+        reply.headers_mut().insert(grpc::STATUS, (Code::Unavailable as u16).into());
+    }
+    reply
 }
 
 /// Returns the headers that some servers treat as one of [`STRIPPED_HEADERS`]: to CGI, WSGI and

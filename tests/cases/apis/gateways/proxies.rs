@@ -2,7 +2,6 @@
 //! tells what it got.
 
 use std::convert::Infallible;
-use std::path::Path;
 use std::process::{Child, Command as Program, Stdio};
 
 use bailiwick_policy::issuer::KeySource;
@@ -25,11 +24,18 @@ use serde_json::Value;
 use tokio::net::TcpListener;
 
 use super::{CUSTOMER, ORG, changed, credential, issuer, till};
-use crate::support::settings;
+use crate::support::{one_node, settings};
+
+/// The command lines of the gateways, in the directory of their configuration.
+pub const CADDY: [&str; 4] = ["caddy", "run", "--config", "Caddyfile"];
+pub const ENVOY: [&str; 6] =
+    ["envoy", "-c", "envoy.yaml", "--concurrency", "1", "--disable-hot-restart"];
+pub const TRAEFIK: [&str; 2] = ["traefik", "--configFile=traefik.yaml"];
 
 /// A gateway program on free ports.
 pub struct Proxy {
     child: Child,
+    address: String,
     web: Web,
     _directory: tempfile::TempDir,
 }
@@ -45,28 +51,30 @@ pub fn logging_nodes() -> Settings {
     Settings { env: env.collect(), ..settings() }
 }
 
+/// Keeps Caddy from listening on every interface, and Traefik from looking for updates.
+const ONLY_LOCAL: [(&str, &str); 2] = [
+    (":8480 {", ":8480 {\n\tbind 127.0.0.1"),
+    ("\nproviders:", "\nglobal: { checkNewVersion: false }\nproviders:"),
+];
+
 /// Copies a configuration into a directory of its own, with free ports and the nodes' addresses in
-/// place of the ones that it has. Returns the port for callers, and the port of the API.
-fn configured(cluster: &Cluster, name: &str) -> (tempfile::TempDir, [u16; 2]) {
+/// place of the ones that it has. Returns the ports for callers, of the API, and of the listener
+/// through which a gateway asks the nodes, if it has one.
+pub fn configured(cluster: &Cluster, name: &str) -> (tempfile::TempDir, [u16; 3]) {
     let directory = tempfile::tempdir().expect("a directory");
     let free = ports::free(3);
-    let nodes =
-        ["127.0.0.1:7421", "127.0.0.1:7422", "127.0.0.1:7423"].into_iter().map(str::to_owned);
-    let ports = nodes.clone().map(|node| node.replace("127.0.0.1:", "port_value: "));
-    let mut instead: Vec<(String, String)> = ["8480", "8481", "8482"]
-        .into_iter()
-        .map(str::to_owned)
-        .zip(free.iter().map(u16::to_string))
-        .collect();
+    let mut instead = Vec::from(ONLY_LOCAL.map(|(old, new)| (old.to_owned(), new.to_owned())));
+    instead.extend((8480..).zip(&free).map(|(old, new)| (format!("{old}"), new.to_string())));
     instead.push(("/etc/caddy/".to_owned(), String::new()));
     if name == "caddy" && !caddy_has_trust_pools() {
         // The replacement that the Caddyfile describes for older versions.
         instead.push(("tls_trust_pool file".to_owned(), "tls_trusted_ca_certs".to_owned()));
     }
-    instead.extend(nodes.zip(cluster.nodes().iter().map(|node| node.web_addr.clone())));
-    instead.extend(ports.zip(
-        cluster.nodes().iter().map(|node| node.web_addr.replace("127.0.0.1:", "port_value: ")),
-    ));
+    for (port, node) in (7421..).zip(cluster.nodes()) {
+        let for_envoy = node.web_addr.replace(':', ", port_value: ");
+        instead.push((format!("127.0.0.1:{port}"), node.web_addr.clone()));
+        instead.push((format!("127.0.0.1, port_value: {port}"), for_envoy));
+    }
     for file in
         std::fs::read_dir(tidy::root().join("contrib").join(name)).expect("the configuration")
     {
@@ -77,7 +85,7 @@ fn configured(cluster: &Cluster, name: &str) -> (tempfile::TempDir, [u16; 2]) {
             .expect("written");
     }
     std::fs::copy(cluster.ca(), directory.path().join("bailiwick-ca.pem")).expect("copied");
-    (directory, [free[0], free[1]])
+    (directory, [free[0], free[1], free[2]])
 }
 
 fn caddy_has_trust_pools() -> bool {
@@ -99,7 +107,12 @@ const SITE: [(&str, &str); 2] = [
 ];
 
 impl Proxy {
-    fn start(mut command: Program, key: &Token, directory: tempfile::TempDir, port: u16) -> Self {
+    pub fn start(
+        mut command: Program,
+        key: &Token,
+        directory: tempfile::TempDir,
+        port: u16,
+    ) -> Self {
         // Caddy takes commands there, and would take them on a fixed port.
         command.env("CADDY_ADMIN", "unix/caddy.sock");
         command
@@ -111,12 +124,18 @@ impl Proxy {
             .stderr(Stdio::null())
             .spawn()
             .expect("`scripts/test` installs gateways");
-        Self { child, web: Web::new(&format!("127.0.0.1:{port}"), None), _directory: directory }
+        let address = format!("127.0.0.1:{port}");
+        Self { child, web: Web::new(&address, None), address, _directory: directory }
+    }
+
+    /// A caller with a connection of its own.
+    pub fn connect(&self) -> Web {
+        Web::new(&self.address, None)
     }
 
     /// nginx, which also stands for the API.
     pub fn nginx(cluster: &Cluster, key: &Token, callers: &str) -> Self {
-        let (directory, [port, _api]) = configured(cluster, "nginx");
+        let (directory, [port, ..]) = configured(cluster, "nginx");
         let write = |name: &str, text: String| {
             std::fs::write(directory.path().join(name), text).expect("written")
         };
@@ -196,7 +215,7 @@ impl Drop for Proxy {
 }
 
 /// An API that answers every call with its method, its path and its headers, each on a line.
-async fn api(port: u16) {
+pub async fn api(port: u16) {
     let listener = TcpListener::bind(("127.0.0.1", port)).await.expect("the port is free");
     tokio::spawn(async move {
         while let Ok((stream, _from)) = listener.accept().await {
@@ -271,16 +290,15 @@ fn leniently(path: &str) -> String {
     segments.join("/")
 }
 
-/// Starts the gateway `program`, and checks what is promised of every gateway.
-async fn check_gateway(program: &str, arguments: &[&str]) {
+pub fn is_installed(program: &str) -> bool {
+    Program::new(program).arg("--help").stdout(Stdio::null()).stderr(Stdio::null()).status().is_ok()
+}
+
+/// Starts a gateway with this command line, and checks what is promised of every gateway.
+async fn check_gateway(words: &[&str]) {
     let progress = Progress::begin();
-    if Program::new(program)
-        .arg("--help")
-        .stdout(Stdio::null())
-        .stderr(Stdio::null())
-        .status()
-        .is_err()
-    {
+    let (&program, arguments) = words.split_first().expect("a program");
+    if !is_installed(program) {
         return progress.skipped(&format!("{program} is not installed: run scripts/test"));
     }
 
@@ -292,8 +310,7 @@ async fn check_gateway(program: &str, arguments: &[&str]) {
     let (key, revision) = Gateway::credential(operator, ORG).await;
     cluster.reached(revision).await;
 
-    let name = Path::new(program).file_name().and_then(|name| name.to_str()).expect("a name");
-    let (directory, [port, api_port]) = configured(&cluster, name);
+    let (directory, [port, api_port, _]) = configured(&cluster, program);
     api(api_port).await;
     let command = || {
         let mut command = Program::new(program);
@@ -323,7 +340,7 @@ async fn check_gateway(program: &str, arguments: &[&str]) {
     // Traefik cannot choose a status by a header.
     if program != "traefik" {
         progress.phase("a refused key of the gateway is an outage");
-        let (directory, [port, _api]) = configured(&cluster, name);
+        let (directory, [port, ..]) = configured(&cluster, program);
         let unknown = Proxy::start(command(), &Token::generate(), directory, port);
         wait_for_outage(&unknown, token, "gateway_refused").await;
     }
@@ -507,16 +524,33 @@ async fn api_learns_the_true_staleness(gateway: &Proxy, token: Header<'_>) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn caddy_forwards_only_what_was_authorized() {
-    check_gateway("caddy", &["run", "--config", "Caddyfile"]).await;
+    check_gateway(&CADDY).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn envoy_forwards_only_what_was_authorized() {
-    check_gateway("envoy", &["-c", "envoy.yaml", "--concurrency", "1", "--use-dynamic-base-id"])
-        .await;
+    check_gateway(&ENVOY).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn traefik_forwards_only_what_was_authorized() {
-    check_gateway("traefik", &["--configFile=traefik.yaml"]).await;
+    check_gateway(&TRAEFIK).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn nginx_tells_a_caller_when_to_retry_after_the_quota() {
+    let mut settings = one_node();
+    settings.shares.checks_per_s = Some(2);
+    let cluster = Cluster::start(settings).await;
+    seed::retailer(&cluster.node(1).caller, ORG, 1).await;
+    let (key, revision) = Gateway::credential(&cluster.node(1).caller, ORG).await;
+    cluster.reached(revision).await;
+    let nginx = Proxy::nginx(&cluster, &key, "");
+
+    let refusal = until("the quota to be exceeded", BOUND, async || {
+        let reply = nginx.web.send("GET", CUSTOMER, &[], "").await?;
+        if reply.text().contains("overloaded") { Ok(reply) } else { Err(reply.text()) }
+    })
+    .await;
+    assert_eq!((refusal.status, refusal.header("retry-after").as_deref()), (503, Some("1")));
 }
