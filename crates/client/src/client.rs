@@ -1,6 +1,8 @@
 //! `Client`, which performs the I/O for calls to a cluster. `failover` chooses the node for each
-//! attempt, and `write` decides what follows each reply to a write.
+//! attempt, `choice` keeps all calls within one cluster, and `write` decides what follows each reply
+//! to a write.
 
+use std::error::Error;
 use std::fmt;
 use std::future::Future;
 use std::path::Path;
@@ -30,6 +32,7 @@ use tokio_util::task::TaskTracker;
 
 use crate::arrivals::Counted;
 use crate::calls::call;
+use crate::choice::Choice;
 use crate::clock::{ClusterClock, is_rejected_for_its_time};
 use crate::config::{ClientConfig, Credential};
 use crate::error::ClientError;
@@ -42,6 +45,7 @@ pub(crate) use stale::Quality;
 
 mod round;
 mod stale;
+mod survey;
 
 /// How long the client waits for an answer beyond the deadline that the node was given.
 const ANSWER_SLACK: Duration = Duration::from_millis(250);
@@ -93,6 +97,9 @@ struct Inner {
 struct Machine {
     failover: Failover,
     troubles: Vec<Option<String>>,
+    choice: Choice,
+    /// Cancelled once the last survey has ended. `None` before the first.
+    survey: Option<CancellationToken>,
 }
 
 impl fmt::Debug for Client {
@@ -170,6 +177,8 @@ impl TimeLimits {
 enum CallFault {
     /// No connection.
     NotConnected(Arc<ConnectError>),
+    /// The node is not known to belong to the client's cluster. Nothing was sent.
+    Unconfirmed(String),
     /// The node admits no more calls on this connection. The call was certainly not executed.
     Busy,
     /// The message can't be encoded, and nothing was sent.
@@ -187,7 +196,9 @@ impl fmt::Display for CallFault {
         match self {
             Self::NotConnected(error) => error.fmt(f),
             Self::Busy => f.write_str("the node is overloaded"),
-            Self::Unsendable(cause) | Self::Garbled(cause) => f.write_str(cause),
+            Self::Unconfirmed(cause) | Self::Unsendable(cause) | Self::Garbled(cause) => {
+                f.write_str(cause)
+            }
             Self::Lost(cause) => write!(f, "connection lost: {cause}"),
             Self::Late => f.write_str("request timed out"),
         }
@@ -221,6 +232,8 @@ impl Client {
         let machine = Machine {
             failover: Failover::new(config.failover, count, rand::random::<u16>().into()),
             troubles: vec![None; count],
+            choice: Choice::default(),
+            survey: None,
         };
         let health =
             watch::Sender::new(picture(&machine.failover, &config.nodes, &machine.troubles, false));
@@ -286,15 +299,10 @@ impl Client {
         tasks.wait().await;
     }
 
-    /// Returns the configured time limits of a read. One node gets at most half of the time, so
-    /// that another can be tried.
+    /// Returns the configured time limits of a read.
     pub(crate) fn limits(&self) -> TimeLimits {
         let config = &self.inner.config;
-        TimeLimits {
-            whole: config.read_timeout,
-            attempt: config.attempt_timeout.min(config.read_timeout / 2),
-            measures: true,
-        }
+        TimeLimits { whole: config.read_timeout, attempt: config.attempt_time(), measures: true }
     }
 
     /// Sends a read to any node, and fails over to the others.
@@ -383,9 +391,10 @@ impl Client {
                     last_refusal.get_or_insert(error);
                 }
                 Ok(Err(error)) => return Err(ClientError::Api(error)),
-                Err(CallFault::Unsendable(cause) | CallFault::Garbled(cause)) => {
-                    return Err(ClientError::Message(cause));
+                Err(CallFault::Unsendable(cause)) => {
+                    return Err(ApiError::new(ApiError::BAD_REQUEST, cause).into());
                 }
+                Err(CallFault::Garbled(cause)) => return Err(ClientError::Message(cause)),
                 Err(CallFault::Late) if S::LONG_ANSWERS && best.is_none() => {
                     if let Some(error) = self.give_up_if_too_slow(index, limits, until).await {
                         return Err(error);
@@ -394,6 +403,7 @@ impl Client {
                 }
                 Err(
                     CallFault::NotConnected(_)
+                    | CallFault::Unconfirmed(_)
                     | CallFault::Busy
                     | CallFault::Lost(_)
                     | CallFault::Late,
@@ -605,7 +615,9 @@ fn time_of_write(may_take_long: bool, left: Duration, attempt: Duration) -> Dura
 fn heard(fault: CallFault, inner: &Inner, index: NodeIndex) -> Heard {
     let sentence = inner.sentence(index, &fault);
     match fault {
-        CallFault::NotConnected(_) | CallFault::Busy => Heard::NotSent(sentence),
+        CallFault::NotConnected(_) | CallFault::Unconfirmed(_) | CallFault::Busy => {
+            Heard::NotSent(sentence)
+        }
         CallFault::Unsendable(cause) => Heard::Error(ApiError::new(ApiError::BAD_REQUEST, cause)),
         // Perhaps only the answer couldn't be read: then the request has arrived.
         CallFault::Garbled(_) | CallFault::Lost(_) | CallFault::Late => Heard::Lost(sentence),
@@ -631,7 +643,7 @@ fn with_current_cas(tls: &Arc<rustls::ClientConfig>, ca: &Path) -> Arc<rustls::C
 
 /// Whether the node refused the connection because it is overloaded.
 fn is_busy(error: &ConnectError) -> bool {
-    matches!(error, ConnectError::Refused { refusal, .. } if refusal.code == RefusalCode::BUSY)
+    error.refusal().is_some_and(|refusal| refusal.code == RefusalCode::BUSY)
 }
 
 impl Inner {
@@ -673,7 +685,7 @@ impl Inner {
     /// Makes one call to one node: connects if necessary, and applies the time limits. Reports an
     /// answer to `failover`, and leaves it to the caller to report a failure.
     async fn ask<S, T, F, Fut>(
-        &self,
+        self: &Arc<Self>,
         index: NodeIndex,
         limits: TimeLimits,
         call: F,
@@ -695,6 +707,7 @@ impl Inner {
                 Ok(connected) => connected.map_err(CallFault::NotConnected)?,
                 Err(_) => return Err(self.connect_timed_out::<S>(index, connecting)),
             };
+        self.admit(index, &live, left()).await?;
 
         // The call's time starts once it is connected, because on a slow link connecting takes
         // longer than the answer.
@@ -750,7 +763,11 @@ impl Inner {
         match fault {
             // The fault lies in this call, not in the node.
             CallFault::Unsendable(_) | CallFault::Garbled(_) => {}
-            CallFault::NotConnected(_) | CallFault::Busy | CallFault::Lost(_) | CallFault::Late => {
+            CallFault::NotConnected(_)
+            | CallFault::Unconfirmed(_)
+            | CallFault::Busy
+            | CallFault::Lost(_)
+            | CallFault::Late => {
                 self.failed(index, lasting, fault.to_string());
             }
         }
@@ -793,7 +810,13 @@ impl Inner {
                 Err(CallFault::Lost(error.detail))
             }
             Ok(Err(RpcError::Server(error))) => Err(CallFault::Garbled(error.detail)),
-            Ok(Err(RpcError::Send(error))) => Err(CallFault::Unsendable(error.to_string())),
+            Ok(Err(RpcError::Send(error))) => {
+                // tarpc's own message does not give the reason, such as the size limit.
+                let cause = std::iter::successors(Some(&*error as &dyn Error), |it| (*it).source());
+                Err(CallFault::Unsendable(
+                    cause.last().map(ToString::to_string).unwrap_or_default(),
+                ))
+            }
             Ok(Err(error @ (RpcError::Shutdown | RpcError::Channel(_)))) => {
                 live.discard();
                 Err(CallFault::Lost(error.to_string()))
@@ -802,15 +825,45 @@ impl Inner {
         }
     }
 
-    async fn connection<S: Service>(&self, index: NodeIndex) -> Dialled<S> {
-        let live = S::slot(self.node(index)).get(|| self.dial::<S>(index)).await?;
+    async fn connection<S: Service>(self: &Arc<Self>, index: NodeIndex) -> Dialled<S> {
+        let dial = || {
+            // The first call then waits for concurrent handshakes instead of consecutive ones.
+            if self.lock().survey.is_none() {
+                self.survey::<S>(index);
+            }
+            self.dial::<S>(index)
+        };
+        S::slot(self.node(index)).get(dial).await
+    }
+
+    /// Fails unless the node belongs to the client's cluster, and otherwise records what it states
+    /// about itself.
+    async fn admit<S: Service>(
+        self: &Arc<Self>,
+        index: NodeIndex,
+        live: &Live<S>,
+        left: Duration,
+    ) -> Result<(), CallFault> {
+        let cluster = live.cluster_id();
+        if !self.lock().choice.admit(cluster) {
+            let Ok(is_confirmed) = timeout(left, self.confirm::<S>(index, cluster)).await else {
+                let cause = "timed out waiting for the other nodes to confirm this node's cluster";
+                return Err(CallFault::Unconfirmed(cause.to_owned()));
+            };
+            if !is_confirmed {
+                // Behind a load balancer, the next connection may reach another node.
+                live.discard();
+                return Err(CallFault::Unconfirmed(self.lock().choice.objection(cluster)));
+            }
+        }
+
         let stale_after_ms = live.hello.stale_after_ms.unwrap_or(0);
         self.node(index).stale_after_ms.store(stale_after_ms, Ordering::Relaxed);
         let id = live.hello.node;
         if self.lock().failover.nodes().get(index).is_some_and(|node| node.id != Some(id)) {
             self.note(&Event::Connected { place: index, id }, None);
         }
-        Ok(live)
+        Ok(())
     }
 
     /// Connects on a task of its own, so that the other callers get the connection even if the
@@ -993,7 +1046,7 @@ async fn probe_for_ever(client: std::sync::Weak<Inner>, every: Duration, stop: C
 impl Inner {
     /// Requests one node's status, which also names the leader. Returns whether the node is
     /// healthy.
-    async fn probe(&self, index: NodeIndex) -> bool {
+    async fn probe(self: &Arc<Self>, index: NodeIndex) -> bool {
         let call = |stub: <crate::pool::Members as Service>::Stub, context| async move {
             stub.node(context, false).await
         };

@@ -27,7 +27,8 @@ pub enum Credential {
 #[derive(Clone)]
 pub struct ClientConfig {
     /// The addresses of the nodes' client listeners, as `host:port`. List every node, because the
-    /// client does not discover others.
+    /// client does not discover others. If they belong to different clusters, the client uses only
+    /// the one that most of them belong to.
     pub nodes: Vec<String>,
     /// The PEM file with the trusted CA certificates. It is read again for each connection.
     pub ca: PathBuf,
@@ -80,6 +81,11 @@ impl ClientConfig {
             probe_every: Some(Duration::from_secs(5)),
             ..Self::new(nodes, ca, credential)
         }
+    }
+
+    /// How long a read waits for one node: at most half of its time, so that another can be tried.
+    pub(crate) fn attempt_time(&self) -> Duration {
+        self.attempt_timeout.min(self.read_timeout / 2)
     }
 }
 

@@ -7,7 +7,8 @@ use bailiwick_rpc::api::ApiError;
 /// Why a call failed.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ClientError {
-    /// A node answered with an error.
+    /// A node answered with an error. The client itself gives `bad_request` for a request that is
+    /// too large, and `unavailable` if it cannot tell which cluster is meant.
     Api(ApiError),
     /// No node was reachable, or none responded in time.
     NoNode {
@@ -19,7 +20,7 @@ pub enum ClientError {
         /// The last error of each node, with its address.
         tried: Vec<String>,
     },
-    /// A message could not be encoded or decoded, because it is too large or of another version.
+    /// A reply could not be encoded or decoded, because it is too large or of another version.
     Message(String),
     /// The configuration is invalid, for example because a file cannot be read.
     Setup(String),

@@ -17,7 +17,8 @@ impl Client {
     /// Sends a read to any node. Nodes that do not know the read are skipped, and if no reachable
     /// node knows it, the error has the code `unsupported`.
     pub async fn call<C: Call>(&self, request: C) -> Result<C::Reply, ClientError> {
-        let body = encode_body(&request).map_err(invalid_message)?;
+        let body = encode_body(&request)
+            .map_err(|error| ApiError::new(ApiError::BAD_REQUEST, error.to_string()))?;
         let reply = self.send_read(C::NAME, &request, body).await?;
 
         let reply = decode(&reply).map_err(invalid_message)?;

@@ -13,9 +13,10 @@
 //!
 #![doc = concat!("```no_run\n", include_str!("../examples/check.rs"), "```")]
 
-// Of the internals, `failover` chooses the next node and `write` tracks the state of one write;
-// both are pure. `pool`, `arrivals` and `client` do the I/O. The modules that are hidden from the
-// documentation are public only for Bailiwick's own programs and tests.
+// Of the internals, `choice` chooses the cluster, `failover` chooses the next node and `write`
+// tracks the state of one write; all are pure. `pool`, `arrivals` and `client` do the I/O. The
+// modules that are hidden from the documentation are public only for Bailiwick's own programs and
+// tests.
 
 pub mod authz;
 
@@ -25,6 +26,7 @@ mod write;
 
 mod arrivals;
 mod calls;
+mod choice;
 mod client;
 mod clock;
 mod config;

@@ -4,6 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
+use bailiwick_rpc::cluster_id::ClusterId;
 use bailiwick_rpc::connect::Connected;
 use bailiwick_rpc::pool::{self, Link};
 use bailiwick_rpc::preface::Accepted;
@@ -16,6 +17,7 @@ use tokio_util::task::TaskTracker;
 use tracing::debug;
 
 use crate::arrivals::Arrivals;
+use crate::choice::UNSTATED;
 
 /// A service that the nodes offer to callers, with its generated client.
 pub trait Service: Sized + Send + Sync + 'static {
@@ -136,6 +138,10 @@ impl<S: Service> Live<S> {
             }
         });
         Self { stub, hello, alive }
+    }
+
+    pub(crate) fn cluster_id(&self) -> ClusterId {
+        self.hello.cluster_id.unwrap_or(UNSTATED)
     }
 }
 

@@ -162,7 +162,9 @@ fn check_status(status: StatusCode, body: Bytes) -> Result<Bytes, BoxError> {
         StatusCode::OK => Ok(body),
         StatusCode::BAD_REQUEST => Err(Rejected(printable(&body)).into()),
         StatusCode::UNAUTHORIZED => {
-            Err("the upstream does not know this key: check `token_file`".into())
+            let message = "the upstream does not know this key: check `token_file`, and that the \
+                upstream belongs to this follower's cluster";
+            Err(message.into())
         }
         status => Err(format!("{status}: {}", printable(&body)).into()),
     }

@@ -106,9 +106,14 @@ impl<'a> Round<'a> {
         }
     }
 
-    /// Builds the call's error from the last failure of each node.
+    /// Builds the call's error from the last failure of each node, unless the cause is that the
+    /// nodes belong to different clusters.
     pub fn error(&self) -> ClientError {
         let machine = self.inner.lock();
+        if let Some(conflict) = machine.choice.conflict(&self.inner.config.nodes) {
+            return ApiError::new(ApiError::UNAVAILABLE, conflict).into();
+        }
+
         let tried = self.inner.config.nodes.iter().zip(&machine.troubles);
         let tried = tried.map(|(addr, trouble)| match trouble {
             Some(cause) if cause.contains(addr.as_str()) => cause.clone(),

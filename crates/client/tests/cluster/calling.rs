@@ -2,10 +2,12 @@
 
 use std::time::Duration;
 
-use bailiwick_client::{Client, ClientConfig, ClientError};
+use bailiwick_client::{Change, Client, ClientConfig, ClientError};
+use bailiwick_model::command::Command;
 use bailiwick_model::ids::Tick;
-use bailiwick_rpc::api::{ApiError, AuditFeedRequest, CheckRequest};
+use bailiwick_rpc::api::{ApiError, AuditFeedRequest, AuditQuery, CheckRequest};
 use bailiwick_rpc::call::*;
+use bailiwick_rpc::limits::FRAME_BYTES_MAX;
 
 use crate::fake::Fakes;
 
@@ -62,4 +64,26 @@ async fn the_status_tells_the_client_who_leads() {
 
     let health = client.health().borrow().clone();
     assert_eq!(health.leader, Some(status.answered_by));
+}
+
+#[tokio::test]
+async fn a_request_above_the_frame_limit_is_a_bad_request_that_names_the_limit() {
+    let fakes = Fakes::start(1).await;
+    let client = fakes.client();
+    let text = "x".repeat(FRAME_BYTES_MAX);
+    let command = Command::EditOrg { org: "demo".parse().unwrap(), name: "Demo".parse().unwrap() };
+
+    let check = CheckRequest { resource: text.clone(), ..CheckRequest::default() };
+    let query = AuditQuery { text: text.clone(), ..AuditQuery::default() };
+    let change = Change { reason: Some(text), ..Change::new(command) };
+    for error in [
+        client.check(check).await.unwrap_err(),
+        client.audit(query).await.unwrap_err(),
+        client.submit(change).await.unwrap_err(),
+    ] {
+        let ClientError::Api(error) = error else { panic!("{error:?}") };
+        assert_eq!(error.code, ApiError::BAD_REQUEST);
+        assert!(error.message.contains("the limit is 8388608"), "{error}");
+    }
+    client.check(CheckRequest::default()).await.unwrap();
 }

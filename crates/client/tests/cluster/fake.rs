@@ -13,6 +13,7 @@ use bailiwick_rpc::accept::Stats;
 use bailiwick_rpc::api::*;
 use bailiwick_rpc::call::*;
 use bailiwick_rpc::certs::Authority;
+use bailiwick_rpc::cluster_id::ClusterId;
 use bailiwick_rpc::codec::decode;
 use bailiwick_rpc::identity::CallerIdentity;
 use bailiwick_rpc::net::{Net, Tcp};
@@ -30,6 +31,9 @@ use tokio_util::sync::CancellationToken;
 
 /// Longer than anything here takes; a test that needs it has failed.
 pub const PATIENCE: Duration = Duration::from_secs(20);
+
+/// The cluster of the nodes that [`Fakes::start`] starts.
+pub const OURS: ClusterId = ClusterId { created_at: Tick(1_000), incarnation: 1 };
 
 /// How a node treats its next requests.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -60,6 +64,8 @@ pub enum Mood {
     UnavailableSlowly,
     /// Answers `overloaded`.
     Overloaded,
+    /// Refuses the credential of new connections. Answers on existing ones.
+    Revoked,
     /// Applies writes, and answers that their outcome is unknown.
     AppliesUnsurely,
 }
@@ -163,13 +169,13 @@ impl Fakes {
         let mut fakes =
             Self { directory, nodes: Vec::new(), truth: watch::Sender::default(), authority };
         for id in 1..=count {
-            let node = fakes.node(id, "127.0.0.1:0").await;
+            let node = fakes.node(id, "127.0.0.1:0", Some(OURS)).await;
             fakes.nodes.push(node);
         }
         fakes
     }
 
-    async fn node(&self, id: u64, addr: &str) -> FakeNode {
+    async fn node(&self, id: u64, addr: &str, cluster: Option<ClusterId>) -> FakeNode {
         let stem = format!("n{id}");
         let (certificate, key) = self
             .authority
@@ -182,7 +188,7 @@ impl Fakes {
         let listener = Tcp.bind(addr).await.unwrap();
         let addr = listener.local_addr().unwrap();
         let (mood, stop) = (Arc::new(Mutex::new(Mood::Well)), CancellationToken::new());
-        let mind = Mind { id, mood: mood.clone(), truth: self.truth.clone() };
+        let mind = Mind { id, cluster, mood: mood.clone(), truth: self.truth.clone() };
         let us = NodeName {
             node: id,
             cluster: "demo".into(),
@@ -205,8 +211,14 @@ impl Fakes {
 
     /// Starts a killed node again at its old address.
     pub async fn restart(&mut self, place: usize) {
+        self.restart_in(place, Some(OURS)).await;
+    }
+
+    /// Replaces a node with one that states this cluster. All clusters share one [`Truth`].
+    pub async fn restart_in(&mut self, place: usize, cluster: Option<ClusterId>) {
+        self.nodes[place].kill().await;
         let (id, addr) = (self.nodes[place].id, self.nodes[place].addr.clone());
-        self.nodes[place] = self.node(id, &addr).await;
+        self.nodes[place] = self.node(id, &addr, cluster).await;
     }
 
     pub fn config(&self) -> ClientConfig {
@@ -241,6 +253,7 @@ impl Drop for Fakes {
 #[derive(Clone)]
 struct Mind {
     id: u64,
+    cluster: Option<ClusterId>,
     mood: Arc<Mutex<Mood>>,
     truth: watch::Sender<Truth>,
 }
@@ -252,13 +265,17 @@ impl Handler<CallerIdentity> for Mind {
         &["check", "admin", "cluster", CALL_SERVICE]
     }
 
+    fn cluster_id(&self) -> Option<ClusterId> {
+        self.cluster
+    }
+
     fn stale_after_ms(&self) -> Option<u64> {
         Some(5_000)
     }
 
     fn admit(&self, _: &ClientHello, who: &CallerIdentity) -> Result<(), Refusal> {
         let good = Token::parse("bw_good").map(|token| token.hash()).ok();
-        match who.token_hash == good {
+        match who.token_hash == good && *self.mood.lock().unwrap() != Mood::Revoked {
             true => Ok(()),
             false => {
                 Err(Refusal::new(RefusalCode::CREDENTIAL, "the access token is unknown or revoked"))
@@ -304,6 +321,7 @@ impl Mind {
             | Mood::Stale
             | Mood::Behind
             | Mood::HidesStatus
+            | Mood::Revoked
             | Mood::AppliesMutely
             | Mood::SwallowsWrites
             | Mood::AppliesUnsurely => Ok(mood),
@@ -416,6 +434,7 @@ impl Admin for Mind {
             | Mood::Stale
             | Mood::Behind
             | Mood::HidesStatus
+            | Mood::Revoked
             | Mood::Slow
             | Mood::Hangs
             | Mood::Unavailable

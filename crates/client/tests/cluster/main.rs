@@ -15,4 +15,5 @@ mod failing_over;
 mod fake;
 mod sessions;
 mod stale;
+mod strangers;
 mod writing;
