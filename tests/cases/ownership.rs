@@ -7,7 +7,7 @@ use bailiwick_tests::harness::{Cluster, Progress};
 use crate::support::one_node;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn root_does_not_open_another_users_data_directory() {
+async fn root_does_not_write_to_another_users_data_directory() {
     let progress = Progress::begin();
     let cluster = Cluster::start(one_node()).await;
     cluster.stop(1);
@@ -28,13 +28,16 @@ async fn root_does_not_open_another_users_data_directory() {
     }
     let commands: [&[&str]; 3] = [
         &["serve", "--config", &config],
-        &["audit", "verify", "--data", &data],
+        &["force-new-cluster", "--config", &config],
         &["backup", "restore", &backup, "--config", &config, "--data", &target],
     ];
     for command in commands {
         let refused = cli.expect(1, command);
         assert!(refused.stderr.contains("user 12345"), "{refused}");
     }
+
+    // A read creates no file that root would own.
+    cli.expect(0, &["audit", "verify", "--data", &data]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -249,22 +249,29 @@ impl AuditReader {
         loop {
             let epoch = self.views.epoch();
             let view = self.views.load();
-            let (from, head) = self.start()?;
-
-            let mut verifier = Verifier::new(from, head);
-            let verdict = self
-                .values((from, head), view.revision, view.revision, &mut |revision, value| {
-                    verifier.link(&keys::audit::key(revision), value)
-                })
-                .and_then(|()| verifier.finish(&view.state.history));
+            let floor = self.start()?;
+            let verdict = self.verify_from(floor, &view);
 
             // Retry if an erasure, a snapshot or a pruning may have changed rows meanwhile.
             let has_changed =
-                self.views.epoch() != epoch || self.is_replaced(&view) || self.floor()? > from;
+                self.views.epoch() != epoch || self.is_replaced(&view) || self.floor()? > floor.0;
             if verdict.is_ok() || !has_changed {
                 return verdict.map_err(|fault| self.report(fault));
             }
         }
+    }
+
+    /// Verifies the chain from a floor up to a view.
+    pub(crate) fn verify_from(
+        &self,
+        floor: (Revision, Head),
+        view: &View,
+    ) -> Result<ChainVerdict, Fault> {
+        let mut verifier = Verifier::new(floor.0, floor.1);
+        self.values(floor, view.revision, view.revision, &mut |revision, value| {
+            verifier.link(&keys::audit::key(revision), value)
+        })?;
+        verifier.finish(&view.state.history)
     }
 
     /// Rebuilds the state at a past revision by undoing rows on a kept view, which reads one row

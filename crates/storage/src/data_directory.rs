@@ -9,8 +9,9 @@
 //! state/gen-N/        objects, audit log, request outcomes and watermark
 //! snapshots/*.snap    the latest snapshot
 //! usage/              when grants were last used
-//! rebuild, outvoted   exist if the state must be rebuilt
+//! rebuild             exists if the state must be rebuilt
 //! damaged/            damaged files, until their repair has succeeded
+//! before-recovery-N/  damaged files that `force-new-cluster` has replaced
 //! ```
 
 use std::fs::File;
@@ -35,15 +36,10 @@ impl Storage {
             disk::create_directory(directory)?;
         }
 
-        let data = DataDirectory::lock(directory, |path| read_or_create(path, expected))?;
-        data.identity.check(directory, expected)?;
-        data.open_or_rebuild(data.open_log()?)
-    }
-
-    /// Opens a stopped node's data directory as it is, in order to verify it.
-    pub fn open_without_repair(directory: &Path, identity: &Identity) -> Result<Opened, Fault> {
-        let data = DataDirectory::lock(directory, |_| Ok(identity.clone()))?;
-        data.open(data.open_log()?)
+        let lock = Arc::new(lock::lock(directory)?);
+        let identity = read_or_create(directory, expected)?;
+        identity.check(directory, expected)?;
+        DataDirectory { path: directory.to_owned(), identity, lock }.open_or_rebuild()
     }
 }
 
@@ -59,28 +55,16 @@ fn read_or_create(directory: &Path, expected: &IdentityExpectation) -> Result<Id
 
 /// A data directory that this process has locked.
 pub(crate) struct DataDirectory {
-    path: PathBuf,
-    identity: Identity,
-    lock: Arc<File>,
+    pub path: PathBuf,
+    pub identity: Identity,
+    pub lock: Arc<File>,
 }
 
 impl DataDirectory {
-    /// Locks a directory, and then finds out whose it is.
-    pub(crate) fn lock(
-        path: &Path,
-        identify: impl FnOnce(&Path) -> Result<Identity, Fault>,
-    ) -> Result<Self, Fault> {
-        let lock = Arc::new(lock::lock(path)?);
-        Ok(Self { path: path.to_owned(), identity: identify(path)?, lock })
-    }
+    /// Opens the log and the state, after rebuilding the state if it is damaged.
+    pub(crate) fn open_or_rebuild(&self) -> Result<Opened, Fault> {
+        let log = Arc::new(RocksEngine::open(&self.path.join(create::RAFT), Database::Raft)?);
 
-    pub(crate) fn open_log(&self) -> Result<Arc<dyn Engine>, Fault> {
-        Ok(Arc::new(RocksEngine::open(&self.path.join(create::RAFT), Database::Raft)?))
-    }
-
-    /// Opens the state that belongs to a log, after rebuilding it if it is damaged.
-    pub(crate) fn open_or_rebuild(&self, log: Arc<dyn Engine>) -> Result<Opened, Fault> {
-        repair::prepare_if_outvoted(&self.path)?;
         let damage = match repair::requested_rebuild(&self.path)? {
             Some(damage) => damage,
             None => match self.open(log.clone()) {

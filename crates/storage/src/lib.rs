@@ -6,8 +6,8 @@
 //! which publishes the result, and `state::persist`, which writes that result. `snapshot` lets the
 //! log be purged.
 //!
-//! `engine::rocks` detects damage, `state::rebuild` repairs it, and `salvage` opens what is left if
-//! nothing can.
+//! `engine::rocks` detects damage, `state::rebuild` repairs it, and `salvage` reads a stopped
+//! node's directory, damaged or not.
 //!
 //! `codec` and `keys` define the bytes, `engine` is the key-value store, and `worker` runs the
 //! threads. `usage` is independent of the replicated state.
@@ -61,7 +61,7 @@ pub use audit::{AuditPage, AuditReader};
 pub use chain::ChainVerdict;
 pub use codec::{decode_entry, decode_envelope, encode_entry, encode_envelope};
 pub use confirmation::Confirmation;
-pub use content::{content_hash, objects_hash};
+pub use content::content_hash;
 pub use disk::{create_directory, exists, read_if_exists, sync_directory, write_atomically};
 pub use disk_space::{DiskSpace, Room, disk_free};
 pub use engine::Order;
@@ -76,7 +76,7 @@ pub use open::Opened;
 pub use planted_bugs::Planted;
 pub use registry::DirectoryRegistry;
 #[cfg(feature = "rocksdb")]
-pub use salvage::Salvage;
+pub use salvage::{Replica, Salvage};
 pub use snapshot::{Receiving, SnapshotFile};
 pub use state::{SnapshotBuilder, StateMachine};
 pub use types::*;

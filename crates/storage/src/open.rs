@@ -94,6 +94,7 @@ pub(crate) fn open_parts(parts: Parts) -> Result<Opened, Fault> {
         loaded.mark.clone(),
         driver,
     );
+    let stored = step.stored.clone();
     let persister = Arc::new(Worker::start(driver, step, health.clone())?);
     let weak_persister = Arc::downgrade(&persister);
     flush_tracker.on_flush_request(move || {
@@ -110,7 +111,9 @@ pub(crate) fn open_parts(parts: Parts) -> Result<Opened, Fault> {
         log: handle.shared.clone(),
         flush_tracker: flush_tracker.clone(),
         health: health.clone(),
+        applier: Default::default(),
         persister: persister.clone(),
+        stored,
         pending: pending.clone(),
         generations,
         snapshots: snapshots.clone(),
@@ -181,7 +184,7 @@ fn load_parts(
 }
 
 /// Checks that neither the log nor the state has lost data that the other relies on.
-fn check_log_matches_state(
+pub(crate) fn check_log_matches_state(
     log: &LogShared,
     mark: &Watermark,
     directory: &Path,
@@ -256,7 +259,11 @@ fn accept(engine: &dyn Engine) -> Result<(), Fault> {
 
 /// Queues the erasures that the previous process left unfinished. Readers redact the affected rows
 /// until the persister has rewritten them.
-fn resume_erasures(engine: &dyn Engine, views: &Views, pending: &PendingRows) -> Result<(), Fault> {
+pub(crate) fn resume_erasures(
+    engine: &dyn Engine,
+    views: &Views,
+    pending: &PendingRows,
+) -> Result<(), Fault> {
     for job in redaction::load(engine)? {
         views.announce_erasure(&job.redactor);
         pending.redactions.add(Arc::new(job));
@@ -278,7 +285,7 @@ fn compaction(
     }
 }
 
-fn first_view(loaded: &Loaded, index: &Index) -> View {
+pub(crate) fn first_view(loaded: &Loaded, index: &Index) -> View {
     View {
         policy: Arc::new(PolicyView::with_index(index.clone(), loaded.state.clone())),
         applied: loaded.mark.applied,

@@ -4,7 +4,7 @@
 //! and the vote are not, and a node that may have lost part of them does not start.
 
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use crate::disk;
 use crate::fault::Fault;
@@ -14,11 +14,6 @@ use crate::snapshot::{self, SnapshotFile};
 const DAMAGED: &str = "damaged";
 /// The file that makes the next start rebuild the state. It holds the reason.
 const REQUEST: &str = "rebuild";
-/// Like [`REQUEST`], for a state that differs from the other nodes'. Its snapshot may differ too.
-const OUTVOTED: &str = "outvoted";
-
-/// Whether this process has found the file [`OUTVOTED`].
-static WAS_OUTVOTED: AtomicBool = AtomicBool::new(false);
 
 /// A part of a data directory that a node can rebuild.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -78,28 +73,6 @@ pub(crate) fn request_rebuild(directory: &Path, damage: &Fault) -> Result<(), Fa
     disk::write_atomically(&directory.join(REQUEST), reason.as_bytes())
 }
 
-/// Makes the next start rebuild the state without the node's own snapshot.
-pub(crate) fn record_outvoted(directory: &Path, reason: &str) -> Result<(), Fault> {
-    disk::write_atomically(&directory.join(OUTVOTED), reason.as_bytes())
-}
-
-/// Sets an outvoted node's snapshot aside, and then requests an ordinary rebuild.
-#[cfg(feature = "rocksdb")]
-pub(crate) fn prepare_if_outvoted(directory: &Path) -> Result<(), Fault> {
-    if !disk::exists(&directory.join(OUTVOTED))? {
-        return Ok(());
-    }
-    WAS_OUTVOTED.store(true, Ordering::Relaxed);
-
-    set_aside_snapshots(directory)?;
-    disk::publish(&directory.join(OUTVOTED), &directory.join(REQUEST))
-}
-
-/// Whether this process has rebuilt the state because the other nodes had outvoted it.
-pub fn was_outvoted() -> bool {
-    WAS_OUTVOTED.load(Ordering::Relaxed)
-}
-
 /// The damage for which a rebuild of the state was requested, if one was.
 pub fn requested_rebuild(directory: &Path) -> Result<Option<Fault>, Fault> {
     let Some(reason) = disk::read_if_exists(&directory.join(REQUEST))? else { return Ok(None) };
@@ -112,11 +85,15 @@ pub(crate) fn clear_request(directory: &Path) -> Result<(), Fault> {
     disk::remove_and_sync(directory, REQUEST)
 }
 
-/// Makes a snapshot from a peer the one from which the next start rebuilds the state.
-pub fn replace_snapshot(directory: &Path, received: &SnapshotFile) -> Result<(), Fault> {
-    set_aside_snapshots(directory)?;
-    let name = snapshot::file_name(received.meta().last_log_id);
-    disk::publish(received.path(), &snapshot::directory(directory).join(name))
+/// Makes a verified file the snapshot from which the next start rebuilds the state. The others are
+/// set aside afterwards, so that a crash never leaves the directory without one.
+pub fn replace_snapshot(directory: &Path, file: &SnapshotFile) -> Result<(), Fault> {
+    let path = snapshot::directory(directory).join(snapshot::file_name(file.meta().last_log_id));
+    disk::publish(file.path(), &path)?;
+
+    let mut others = disk::list(&snapshot::directory(directory))?;
+    others.retain(|other| snapshot::is_finished(other) && *other != path);
+    set_aside(directory, &others)
 }
 
 /// Keeps the snapshots of a data directory from being used for a rebuild.
@@ -145,6 +122,26 @@ pub(crate) fn set_aside(directory: &Path, paths: &[PathBuf]) -> Result<(), Fault
 pub fn damaged_files(directory: &Path) -> Result<Option<PathBuf>, Fault> {
     let damaged = directory.join(DAMAGED);
     Ok(disk::exists(&damaged)?.then_some(damaged))
+}
+
+/// The revision of a state among the damaged files that has changes which the current one lacks. A
+/// state that is too damaged to tell its revision cannot be salvaged either.
+#[cfg(feature = "rocksdb")]
+pub fn unmatched_revision(
+    directory: &Path,
+    audit: &crate::AuditReader,
+) -> Result<Option<bailiwick_model::ids::Revision>, Fault> {
+    for repair in disk::list(&directory.join(DAMAGED))?.iter().filter(|path| path.is_dir()) {
+        let parts = disk::list(repair)?;
+        for mark in parts.iter().filter_map(|part| crate::state::load::peek_watermark(part)) {
+            let has_other_history =
+                audit.head_at(mark.revision)?.is_some_and(|head| head != mark.history);
+            if has_other_history || !audit.has_reached(mark.revision) {
+                return Ok(Some(mark.revision));
+            }
+        }
+    }
+    Ok(None)
 }
 
 /// Deletes the damaged files of earlier repairs.

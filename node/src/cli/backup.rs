@@ -98,7 +98,7 @@ pub fn run(verb: &BackupVerb) -> Result<(), BoxError> {
     let summary = match verb {
         BackupVerb::Create { file, data, encrypt_to, recipients_file } => {
             let recipients = Recipients::load(encrypt_to, recipients_file)?;
-            let summary = block_on(files::create(file, data, &recipients))?;
+            let summary = files::create(file, data, &recipients)?;
             if file.as_os_str() == "-" {
                 // Standard output carries the backup itself.
                 eprintln!("{summary}");

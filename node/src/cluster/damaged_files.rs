@@ -13,6 +13,8 @@ use crate::error::BoxError;
 
 /// How often the node looks for damaged files.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
+/// How often it examines files that it has had to keep, which opens their databases.
+const RECHECK_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Never returns.
 pub(super) async fn run(cluster: &Arc<Cluster>) {
@@ -25,25 +27,36 @@ pub(super) async fn run(cluster: &Arc<Cluster>) {
         }
 
         let cluster = cluster.clone();
-        if let Ok(Err(reason)) = spawn_blocking(move || delete_unless_needed(&cluster)).await
-            && !std::mem::replace(&mut has_warned, true)
-        {
-            warn!(%reason, "keeping the damaged files of a repair");
+        if let Ok(Err(reason)) = spawn_blocking(move || delete_unless_needed(&cluster)).await {
+            if !std::mem::replace(&mut has_warned, true) {
+                warn!(%reason, "keeping the damaged files of a repair");
+            }
+            ticks.reset_after(RECHECK_INTERVAL);
         }
     }
 }
 
-/// Deletes the files of a node whose state is current, unless they may have audit log entries that
-/// the state lacks.
+/// Deletes the files of a node whose state is current, unless they may have changes or audit log
+/// entries that the state lacks.
 fn delete_unless_needed(cluster: &Cluster) -> Result<(), BoxError> {
     let data = &cluster.config.data;
     let Some(damaged) = repair::damaged_files(data)? else { return Ok(()) };
 
-    let floor = cluster.audit_transfer.audit.floor()?;
+    let audit = &cluster.audit_transfer.audit;
+    let floor = audit.floor()?;
     if floor > cluster.views.load().state.oldest_retained() {
         let reason = format!(
             "this node lacks the audit log before revision {floor}, which `{}` may have. If no \
              other member has it either, archive or delete that directory",
+            damaged.display()
+        );
+        return Err(reason.into());
+    }
+
+    if let Some(revision) = repair::unmatched_revision(data, audit)? {
+        let reason = format!(
+            "`{}` has a state at revision {revision} with changes that this node lacks. Archive \
+             or delete that directory",
             damaged.display()
         );
         return Err(reason.into());

@@ -1,51 +1,47 @@
 //! Creates backup files from a stopped node's data, and verifies them.
 
+use std::fmt::Display;
 use std::fs::{File, OpenOptions};
 use std::io::{self, IsTerminal, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
-use bailiwick_encryption::Recipients;
+use bailiwick_encryption::{Recipients, Writer};
 use bailiwick_policy::state::State;
-use bailiwick_storage::{Fault, Identity, Opened, Salvage, SnapshotFile, content_hash};
+use bailiwick_storage::{Replica, content_hash};
 
-use super::open::open_recovered;
-use super::renew::last_log_id;
+use super::open::{describe_losses, describe_owner, read_recoverable};
 use super::verify::describe_redactions;
 use super::{Input, path_error};
 use crate::error::BoxError;
 
-/// The buffer size for copying.
-const COPY_BYTES: usize = 4 * 1024 * 1024;
-
 /// Writes a backup from a stopped node's data to a file, or to standard output for `-`.
-pub async fn create(file: &Path, data: &Path, recipients: &Recipients) -> Result<String, BoxError> {
+pub fn create(file: &Path, data: &Path, recipients: &Recipients) -> Result<String, BoxError> {
     let is_stdout = file.as_os_str() == "-";
     check_destination(file, is_stdout)?;
 
-    // The backup is first written to a temporary file in the data directory. If a crash leaves that
-    // file behind, the storage deletes it when it is next opened.
-    let (mut opened, salvage) = open_recovered(data).await?;
-    let backup = opened.storage.backup().await?;
-
-    let destination = if is_stdout {
-        copy(&backup, recipients, io::stdout().lock(), file)?;
-        "standard output".to_owned()
+    let salvage = read_recoverable(data)?;
+    let replica = &salvage.replica;
+    let (bytes, destination) = if is_stdout {
+        (write(replica, recipients, io::stdout().lock(), file)?, "standard output".to_owned())
     } else {
-        copy_to_file(&backup, recipients, file)?;
-        format!("`{}`", file.display())
+        (write_file(replica, recipients, file)?, format!("`{}`", file.display()))
     };
 
-    let revision = opened.views.load().revision;
-    let origin = describe_origin(&salvage);
-    let omissions = describe_omissions(&mut opened, &salvage).await?;
-    opened.storage.close();
-
+    let owner = describe_owner(&salvage);
+    let revision = replica.view.revision;
     let unit = if recipients.is_empty() { "bytes" } else { "bytes before encryption" };
-    Ok(format!(
-        "{origin}, revision {revision}: {} {unit} in {destination}{omissions}",
-        backup.len()
-    ))
+    let mut lines = vec![format!("{owner}, revision {revision}: {bytes} {unit} in {destination}")];
+    lines.extend(describe_losses(&salvage));
+    if !replica.unapplied.is_empty() {
+        lines.push(format!(
+            "The backup does not include the unapplied entries in this node's Raft log ({}), \
+             which may have been acknowledged. Another node may have applied them, and \
+             `force-new-cluster` keeps them.",
+            replica.unapplied.len()
+        ));
+    }
+    Ok(lines.join("\n"))
 }
 
 /// Validates a whole backup and returns a summary of its contents.
@@ -85,48 +81,9 @@ fn check_destination(file: &Path, is_stdout: bool) -> Result<(), BoxError> {
     Ok(())
 }
 
-fn describe_origin(salvage: &Salvage) -> String {
-    match &salvage.identity {
-        Some(Identity { node, cluster, .. }) => format!("node {node} of cluster `{cluster}`"),
-        None => "a node whose `identity` file is damaged".to_owned(),
-    }
-}
-
-/// Describes what a backup of this node lacks. Each line begins with a newline.
-async fn describe_omissions(opened: &mut Opened, salvage: &Salvage) -> Result<String, BoxError> {
-    let last_index = last_log_id(opened).await?.map_or(0, |last| last.index);
-    let view = opened.views.load();
-    let mut omissions = String::new();
-
-    if let Some(Fault { cause, .. }) = salvage.log_damage() {
-        omissions += &format!(
-            "\nThis node's Raft log is damaged ({cause}), so the backup may lack acknowledged \
-             changes. Another node may have them"
-        );
-    }
-
-    let floor = opened.audit.floor()?;
-    if floor > view.state.oldest_retained() {
-        omissions += &format!(
-            "\nThe backup lacks the audit log before revision {floor}, because this node does not \
-             have it. Another node may have all of it"
-        );
-    }
-
-    let unapplied = last_index.saturating_sub(view.applied_index().unwrap_or(0));
-    if unapplied > 0 {
-        omissions += &format!(
-            "\nThe backup does not include the unapplied entries in this node's Raft log \
-             ({unapplied}), which may have been acknowledged. Another node may have applied them, \
-             and `force-new-cluster` keeps them"
-        );
-    }
-    Ok(omissions)
-}
-
-/// Copies a snapshot to a file that appears only when it is complete. Only the owner may read it,
+/// Writes a backup to a file that appears only when it is complete. Only the owner may read it,
 /// because it contains hashes of secrets.
-fn copy_to_file(from: &SnapshotFile, recipients: &Recipients, to: &Path) -> Result<(), BoxError> {
+fn write_file(replica: &Replica, recipients: &Recipients, to: &Path) -> Result<u64, BoxError> {
     let mut part = to.as_os_str().to_owned();
     part.push(".part");
     let part = Path::new(&part);
@@ -137,34 +94,49 @@ fn copy_to_file(from: &SnapshotFile, recipients: &Recipients, to: &Path) -> Resu
     drop(std::fs::remove_file(part));
     let mut target =
         OpenOptions::new().write(true).create_new(true).mode(0o600).open(part).map_err(fail)?;
-    if let Err(error) = copy(from, recipients, &mut target, part) {
-        // The failure to write is the error to report.
-        drop(std::fs::remove_file(part));
-        return Err(error);
-    }
+    let written = write(replica, recipients, &mut target, part);
+    let bytes = written.inspect_err(|_| drop(std::fs::remove_file(part)))?;
     target.sync_all().map_err(fail)?;
 
     // Sync the directory to make the rename durable.
     std::fs::rename(part, to).map_err(fail)?;
     let dir = to.parent().filter(|dir| !dir.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    File::open(dir).and_then(|dir| dir.sync_all()).map_err(|error| path_error(dir, error))
+    File::open(dir).and_then(|dir| dir.sync_all()).map_err(|error| path_error(dir, error))?;
+    Ok(bytes)
 }
 
-/// Copies a snapshot, encrypting it if there are recipients. Errors refer to the output as `name`.
-fn copy(
-    from: &SnapshotFile,
+/// Writes a backup, encrypting it if there are recipients. Returns its size before encryption.
+/// Errors refer to the output as `name`.
+fn write(
+    replica: &Replica,
     recipients: &Recipients,
     output: impl Write,
     name: &Path,
-) -> Result<(), BoxError> {
-    let fail = |error: io::Error| path_error(name, format!("cannot write the backup: {error}"));
-    let mut writer = recipients.writer(output).map_err(fail)?;
+) -> Result<u64, BoxError> {
+    let fail = |cause: &dyn Display| path_error(name, format!("cannot write the backup: {cause}"));
+    let writer = recipients.writer(output).map_err(|error| fail(&error))?;
 
-    let mut offset = 0;
-    while offset < from.len() {
-        let bytes = from.read_at(offset, COPY_BYTES)?;
-        writer.write_all(&bytes).map_err(fail)?;
-        offset += bytes.len() as u64;
+    let mut counted = Counted { writer, bytes: 0 };
+    replica.write_backup("", &mut counted).map_err(|fault| fail(&fault.cause))?;
+    counted.writer.finish().map_err(|error| fail(&error))?;
+    Ok(counted.bytes)
+}
+
+/// Counts the bytes that are written.
+struct Counted<W: Write> {
+    writer: Writer<W>,
+    bytes: u64,
+}
+
+impl<W: Write> Write for Counted<W> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.writer.write_all(bytes)?;
+        self.bytes += bytes.len() as u64;
+        Ok(bytes.len())
     }
-    writer.finish().map_err(fail)
+
+    /// [`Writer::finish`] flushes the output.
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
 }

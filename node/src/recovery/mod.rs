@@ -1,6 +1,8 @@
 //! Offline operations on a data directory: taking, verifying and restoring backups, verifying the
 //! audit log, and forming a cluster from the one node that is left.
 //!
+//! All but a restore read the directory through `open`, which changes nothing in it.
+//!
 //! A backup is a snapshot file, in the format that nodes send to each other. A cluster that starts
 //! from a backup or from one node is a new incarnation (`renew`), which refuses the receipts and
 //! the nodes of the old one. Start at `restore::restore` or `survivor::force_new_cluster`.

@@ -1,71 +1,83 @@
-//! Opens the data directory of a stopped node.
+//! Reads the data directory of a stopped node, and describes what it has lost.
 
 use std::path::Path;
 
-use bailiwick_storage::{Fault, Identity, Opened, Salvage, Storage};
+use bailiwick_storage::{Fault, Identity, Salvage};
 
-use super::ownership::{ensure_accessible, ensure_same_owner};
-use super::{apply_committed, refuse_diverged};
-use crate::error::{BoxError, damaged_state};
+use super::ownership::ensure_accessible;
+use crate::error::BoxError;
 
-/// Opens the data directory of a stopped node as it is.
-pub fn open_stopped(data: &Path) -> Result<(Identity, Opened), BoxError> {
-    ensure_usable(data)?;
-    let identity = Identity::read(data)?.ok_or_else(|| not_a_data_directory(data))?;
-
-    let opened = Storage::open_without_repair(data, &identity)?;
-    Ok((identity, opened))
-}
-
-/// Opens the data directory of a stopped node, even if the node refuses to start on it, and applies
-/// the committed entries. The resulting state is verified, with its whole audit log.
-pub async fn open_recovered(data: &Path) -> Result<(Opened, Salvage), BoxError> {
-    ensure_usable(data)?;
-    refuse_diverged(data)?;
+/// Reads a data directory, even if the node refuses to start on it.
+pub fn read_stopped(data: &Path) -> Result<Salvage, BoxError> {
+    ensure_accessible(data)?;
 
     // A directory that has only lost its identity file still has data to salvage.
     let has_identity = bailiwick_storage::exists(&data.join("identity"))?;
     if !has_identity && Identity::ensure_not_lost(data).is_ok() {
-        return Err(not_a_data_directory(data));
+        let data = data.display();
+        let message = format!("`{data}` is not a node's data directory: it has no `identity` file");
+        return Err(message.into());
+    }
+    Ok(Salvage::read(data)?)
+}
+
+/// Like [`read_stopped`], but fails unless a cluster can be recovered from the result.
+pub fn read_recoverable(data: &Path) -> Result<Salvage, BoxError> {
+    let salvage = read_stopped(data)?;
+
+    let damage = salvage.state_damage.as_ref().or(salvage.replica.log_damage.as_ref());
+    match damage.filter(|_| salvage.replica.view.state.cluster.is_none()) {
+        Some(Fault { place, cause, .. }) => Err(format!(
+            "{place}: {cause}, and nothing on this node can replace the state: keep this data \
+             directory, and use another node. If there is none, move the directory aside and \
+             restore a backup (`bailiwick-node backup restore`)"
+        )
+        .into()),
+        None => Ok(salvage),
+    }
+}
+
+/// Names the owner of a data directory.
+pub fn describe_owner(salvage: &Salvage) -> String {
+    match &salvage.identity {
+        Some(Identity { node, cluster, .. }) => format!("node {node} of cluster `{cluster}`"),
+        None => "a node whose `identity` file is damaged".to_owned(),
+    }
+}
+
+/// Describes each damaged or incomplete part of a data directory, and what that costs.
+pub fn describe_losses(salvage: &Salvage) -> Vec<String> {
+    let Salvage { replica, state_damage, stored_revision, .. } = salvage;
+    let revision = replica.view.revision;
+    let mut losses = Vec::new();
+
+    if let Some(Fault { cause, .. }) = &replica.log_damage {
+        losses.push(format!(
+            "This node's Raft log is damaged ({cause}), so changes that it did receive may be \
+             LOST. Prefer an undamaged node whose log is as recent."
+        ));
     }
 
-    // Damage to the audit log is found only after opening, and the next opening repairs it.
-    let mut recovered = recover(data).await;
-    if recovered.as_ref().is_err_and(|error| damaged_state(error).is_some()) {
-        recovered = recover(data).await;
+    if let Some(Fault { cause, .. }) = state_damage {
+        let outcome = match stored_revision {
+            Some(stored) if *stored > revision => format!(
+                "It had reached revision {stored}, so the changes after revision {revision} are \
+                 LOST, including revocations"
+            ),
+            None if replica.log_damage.is_some() => {
+                format!("Any changes after revision {revision} are LOST, including revocations")
+            }
+            Some(_) | None => format!("The policy is verified up to revision {revision}"),
+        };
+        losses.push(format!("This node's state is damaged ({cause}). {outcome}."));
     }
-    recovered.map_err(|error| damaged_state(&error).map(beyond_repair).unwrap_or(error))
-}
 
-async fn recover(data: &Path) -> Result<(Opened, Salvage), BoxError> {
-    let (mut opened, salvage) = Storage::salvage(data)?;
-    opened.audit.verify()?;
-
-    let node = opened.storage.identity().node;
-    apply_committed(&mut opened, node).await?;
-
-    match salvage.log_damage() {
-        Some(damage) if opened.views.load().state.cluster.is_none() => Err(beyond_repair(damage)),
-        Some(_) | None => Ok((opened, salvage)),
+    let floor = replica.chain.from;
+    if floor > replica.view.state.oldest_retained() {
+        losses.push(format!(
+            "The audit log before revision {floor} is left out, because it is damaged or \
+             incomplete on this node. Another node may have all of it."
+        ));
     }
-}
-
-fn beyond_repair(Fault { place, cause, .. }: &Fault) -> BoxError {
-    format!(
-        "{place}: {cause}, and nothing on this node can replace the state: keep this data \
-         directory, and use another node. If there is none, move the directory aside and restore a \
-         backup (`bailiwick-node backup restore`)"
-    )
-    .into()
-}
-
-/// Opening writes files even if nothing changes. The owner is taken from the identity file, because
-/// the directory itself may belong to root, as a mount point does.
-fn ensure_usable(data: &Path) -> Result<(), BoxError> {
-    ensure_same_owner(&data.join("identity"))?;
-    ensure_accessible(data)
-}
-
-fn not_a_data_directory(data: &Path) -> BoxError {
-    format!("`{}` is not a node's data directory: it has no `identity` file", data.display()).into()
+    losses
 }

@@ -115,12 +115,12 @@ pub async fn replace_log(opened: &mut Opened) -> Result<(), BoxError> {
 }
 
 /// The ID of the last entry in the log, whether or not it is committed.
-pub(super) async fn last_log_id(opened: &mut Opened) -> Result<Option<LogId>, BoxError> {
+async fn last_log_id(opened: &mut Opened) -> Result<Option<LogId>, BoxError> {
     Ok(log(opened).get_log_state().await?.last_log_id)
 }
 
 /// The entries of the log that the state does not include yet.
-pub(super) async fn unapplied_entries(opened: &mut Opened) -> Result<Vec<Entry>, BoxError> {
+async fn unapplied_entries(opened: &mut Opened) -> Result<Vec<Entry>, BoxError> {
     let first = opened.views.load().applied_index().map_or(0, |index| index + 1);
     let mut reader = log(opened).get_log_reader().await;
 

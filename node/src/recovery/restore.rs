@@ -196,7 +196,7 @@ async fn install(
     input: &mut Input,
     cluster: &str,
 ) -> Result<(String, Revision), BoxError> {
-    let mut receiving = Receiving::create(opened.storage.snapshot_directory())?;
+    let mut receiving = Receiving::create(opened.storage.snapshot_directory())?.using_reserve();
     let (state, ..) = input.read(|chunk| receiving.write_chunk(receiving.len(), chunk))?;
     ensure_cluster(&state, cluster).map_err(|reason| format!("{}: {reason}", input.name()))?;
     let installed = (files::describe_state(&state), state.revision);

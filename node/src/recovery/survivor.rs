@@ -7,13 +7,13 @@ use std::path::{Path, PathBuf};
 use bailiwick_pdp::freshness::wall_clock;
 use bailiwick_policy::impact::counted;
 use bailiwick_storage::{
-    DirectoryRegistry, EntryPayload, Identity, IdentityExpectation, LogId, Opened, PeerNode,
-    Salvage, View,
+    DirectoryRegistry, EntryPayload, Identity, IdentityExpectation, PeerNode, Replica, Salvage,
+    View,
 };
 
-use super::open::open_recovered;
-use super::operator_secret;
-use super::renew::{Renewal, last_log_id, renew, replace_log, unapplied_entries};
+use super::open::{describe_losses, read_recoverable};
+use super::renew::{Renewal, apply_committed, renew, replace_log};
+use super::{ensure_same_owner, operator_secret};
 use crate::config::Config;
 use crate::error::BoxError;
 
@@ -28,51 +28,44 @@ pub async fn force_new_cluster(
     operator: Option<&Path>,
 ) -> Result<String, BoxError> {
     let operator = operator.map(operator_secret).transpose()?;
-    let (mut opened, salvage) = open_recovered(&config.data).await?;
-    let view = opened.views.load();
+
+    // The directory itself may belong to root, as a mount point does.
+    ensure_same_owner(&config.data.join("identity"))?;
+    let salvage = read_recoverable(&config.data)?;
+    super::refuse_diverged(&config.data)?;
+    let view = salvage.replica.view.clone();
     let identity = identify(config, &view, &salvage)?;
-    let node = identity.node;
+    let Identity { node, cluster: name, .. } = &identity;
 
     let Some(cluster) = &view.state.cluster else {
         return Err(format!("node {node} has no cluster state to recover from").into());
     };
-    let other_nodes = other_members(&mut opened, node).await?;
-    let is_confirmed = confirm == Some(identity.cluster.as_str());
+    let other_nodes = other_members(&salvage.replica, *node);
+    let is_confirmed = confirm == Some(name.as_str());
 
-    // Only a new incarnation can add an operator, or disown the changes that a log has lost.
-    if other_nodes.is_empty() && operator.is_none() && salvage.log_damage().is_none() {
-        // An earlier attempt may have died after it committed the new membership, so redo the steps
-        // that follow the commit.
-        let is_refused = salvage.identity.is_none() || DirectoryRegistry::is_refused(&config.data);
+    // Only a new incarnation can add an operator, or disown the changes that damage has lost.
+    if other_nodes.is_empty() && operator.is_none() && !salvage.is_damaged() {
         if is_confirmed {
-            replace_log(&mut opened).await?;
-            finish(&opened, salvage, &config.data, &identity)?;
-        } else if is_refused {
-            let cluster = &identity.cluster;
+            recover(salvage, &config.data, &identity, None).await?;
+        } else if DirectoryRegistry::is_refused(&config.data) {
             let message = format!(
                 "node {node} is already the only member of the cluster, and no change would be \
-                 lost. To let it start on this data directory, add `--confirm {cluster}`"
+                 lost. To let it start on this data directory, add `--confirm {name}`"
             );
             return Err(message.into());
         }
-        opened.storage.close();
         return Ok(format!("node {node} is already the only member of the cluster: start it"));
     }
 
-    let log_end = last_log_id(&mut opened).await?;
-    let warning = format_warning(&identity, &view, &other_nodes, log_end, &salvage);
+    let warning = format_warning(&identity, &other_nodes, &salvage);
     if !is_confirmed {
-        opened.storage.close();
-        return Err(format!(
-            "{warning}\n\nNothing was changed. To proceed, add `--confirm {}`",
-            identity.cluster
-        )
-        .into());
+        let next_step = format!("Nothing was changed. To proceed, add `--confirm {name}`");
+        return Err(format!("{warning}\n\n{next_step}").into());
     }
 
     let renewal = Renewal {
-        node,
-        voters: [(node, own_addresses(config, &view, node))].into(),
+        node: *node,
+        voters: [(*node, own_addresses(config, &view, *node))].into(),
         retired: cluster.retired_nodes.iter().copied().chain(other_nodes).collect(),
         operator,
         reason: format!(
@@ -80,20 +73,40 @@ pub async fn force_new_cluster(
             view.revision
         ),
     };
-    renew(&mut opened, renewal).await?;
+    drop(view);
 
-    // This comes after the renewal, so that a crash cannot leave a copied, damaged or refused
-    // directory free to start as a member of the old cluster.
-    let kept_note = match finish(&opened, salvage, &config.data, &identity)? {
-        Some(path) => format!(" The damaged log is in `{}` until you delete it.", path.display()),
-        None => String::new(),
-    };
-
+    let kept = recover(salvage, &config.data, &identity, Some(renewal)).await?;
+    let kept_note = kept.map_or_else(String::new, |path| {
+        format!(" The replaced files are in `{}` until you delete them.", path.display())
+    });
     Ok(format!(
         "{warning}\n\nDone.{kept_note} Next: start node {node}. Then start each other member with \
          an empty data directory, and run `bailiwick cluster replace NAME`, or `bailiwick cluster \
          add` if it has no name"
     ))
+}
+
+/// Makes the directory one on which the node starts. Returns where any replaced files are kept.
+async fn recover(
+    salvage: Salvage,
+    data: &Path,
+    identity: &Identity,
+    renewal: Option<Renewal>,
+) -> Result<Option<PathBuf>, BoxError> {
+    let mut opened = salvage.restore(identity)?;
+    apply_committed(&mut opened, identity.node).await?;
+    match renewal {
+        Some(renewal) => renew(&mut opened, renewal).await?,
+        // An earlier attempt may have died after it committed the new membership.
+        None => replace_log(&mut opened).await?,
+    }
+    opened.storage.close();
+    opened.storage.health().check()?;
+
+    // This comes after the renewal, so that a crash cannot leave a copied, damaged or refused
+    // directory free to start as a member of the old cluster.
+    DirectoryRegistry::delete(data)?;
+    Ok(Salvage::finish(data, identity)?)
 }
 
 /// The owner of the data directory. Fails if that is not the configured node.
@@ -128,16 +141,16 @@ fn identity_in_state(config: &Config, view: &View) -> Result<Identity, BoxError>
 
 /// The other voters and learners in the last applied membership, and in those that follow it in the
 /// log, which the renewal will commit.
-async fn other_members(opened: &mut Opened, node: u64) -> Result<Vec<u64>, BoxError> {
-    let view = opened.views.load();
-    let mut members = BTreeSet::from_iter(view.membership.membership().nodes().map(|(id, _)| *id));
+fn other_members(replica: &Replica, node: u64) -> Vec<u64> {
+    let applied = replica.view.membership.membership();
+    let mut members = BTreeSet::from_iter(applied.nodes().map(|(id, _)| *id));
 
-    for entry in unapplied_entries(opened).await? {
+    for entry in &replica.unapplied {
         if let EntryPayload::Membership(membership) = &entry.payload {
             members.extend(membership.nodes().map(|(id, _)| *id));
         }
     }
-    Ok(members.into_iter().filter(|id| *id != node).collect())
+    members.into_iter().filter(|id| *id != node).collect()
 }
 
 /// This node's addresses: those in the membership, or else in `initial_members`, or else those that
@@ -152,30 +165,11 @@ fn own_addresses(config: &Config, view: &View, node: u64) -> PeerNode {
     }
 }
 
-/// Closes the storage, and lets the node start on its directory. It no longer matters whether the
-/// lost nodes refused that directory, or whether it is a copy. Returns where a damaged log is kept.
-fn finish(
-    opened: &Opened,
-    salvage: Salvage,
-    data: &Path,
-    identity: &Identity,
-) -> Result<Option<PathBuf>, BoxError> {
-    opened.storage.close();
-    opened.storage.health().check()?;
-
-    DirectoryRegistry::delete(data)?;
-    Ok(salvage.finish(data, identity)?)
-}
-
 /// Describes what may be lost, and how to choose among several survivors.
-fn format_warning(
-    identity: &Identity,
-    view: &View,
-    other_nodes: &[u64],
-    log_end: Option<LogId>,
-    salvage: &Salvage,
-) -> String {
+fn format_warning(identity: &Identity, other_nodes: &[u64], salvage: &Salvage) -> String {
     let Identity { cluster, node, .. } = identity;
+    let view = &salvage.replica.view;
+    let log_end = salvage.replica.last_log_id();
     let revision = view.revision.0;
     let age = counted(wall_clock().0.saturating_sub(view.state.tick.0) / 60_000, "minute");
     let log_end =
@@ -191,13 +185,7 @@ fn format_warning(
         ),
     };
 
-    let damage_note = salvage.log_damage().map_or_else(String::new, |damage| {
-        format!(
-            "- That log is damaged ({}), so changes that node {node} did receive may be LOST too. \
-             Prefer an undamaged node whose log is as recent.\n",
-            damage.cause
-        )
-    });
+    let losses: String = describe_losses(salvage).iter().map(|it| format!("- {it}\n")).collect();
 
     format!(
         "This creates a new cluster `{cluster}` with node {node} as its only member. Use it only \
@@ -206,6 +194,6 @@ fn format_warning(
          receive are LOST, even if they were acknowledged.\n\
          - Its Raft log ends at {log_end} (term and index). If several nodes survive, use the one \
          with the most recent log: the highest term, then the highest index.\n\
-         {damage_note}{retired_note}- Existing receipts become invalid."
+         {losses}{retired_note}- Existing receipts become invalid."
     )
 }

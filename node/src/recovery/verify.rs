@@ -1,30 +1,30 @@
 //! `audit verify`: verifies the hash chain of a stopped node's audit log, row by row, without a
-//! cluster. It reads the state on disk. Raft log entries beyond that state are applied and
-//! validated when the node restarts.
+//! cluster.
 
 use std::path::Path;
 
 use bailiwick_policy::ids::Revision;
 use bailiwick_policy::impact::counted;
-use bailiwick_storage::{ChainVerdict, Opened};
+use bailiwick_storage::{ChainVerdict, Fault};
 
-use super::open::open_stopped;
+use super::open::{describe_owner, read_stopped};
 use crate::error::BoxError;
 
 /// Verifies the chain and returns a summary. An error says where the chain is broken.
 pub fn verify(data: &Path) -> Result<String, BoxError> {
-    let (identity, opened) = open_stopped(data)?;
-    let Opened { views, audit, storage, log: _log, machine: _machine } = opened;
+    let salvage = read_stopped(data)?;
+    if let Some(Fault { place, cause, .. }) = &salvage.state_damage {
+        return Err(format!(
+            "the audit log in `{}` failed verification: {place}: {cause}; copy the data directory \
+             if you need it as evidence. To rebuild the state, start the node, and run `bailiwick \
+             audit verify` on it",
+            data.display()
+        )
+        .into());
+    }
 
-    let verdict = audit.verify();
-    let last = views.load().revision;
-    storage.close();
-    let verdict = verdict.map_err(|fault| {
-        format!("the audit log in `{}` failed verification: {fault}", data.display())
-    })?;
-
-    let chain = describe_chain(&verdict, last);
-    Ok(format!("node {} of cluster `{}`: {chain}", identity.node, identity.cluster))
+    let chain = describe_chain(&salvage.replica.chain, salvage.replica.view.revision);
+    Ok(format!("{}: {chain}", describe_owner(&salvage)))
 }
 
 /// Describes an intact chain that ends at revision `last`.

@@ -11,7 +11,7 @@ use bailiwick_tests::compat::{
     FIRST_RELEASE, NEWEST_RELEASE, Programs, Release, data, follower, formats,
 };
 
-fn programs() -> Programs {
+pub(crate) fn programs() -> Programs {
     Programs {
         node: env!("CARGO_BIN_EXE_bailiwick-tests-node").into(),
         cli: env!("CARGO_BIN_EXE_bailiwick-tests-console").into(),

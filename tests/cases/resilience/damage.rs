@@ -4,11 +4,11 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use bailiwick_storage::engine::{Batch, Database, Engine, Order, RocksEngine, Space, Visit};
 use bailiwick_tests::harness::*;
 
 use crate::monitoring::{metrics_token, scrape};
 use crate::resilience::catch_up::write_until_purged;
+use crate::resilience::offline_reads::read_offline;
 use crate::support::{answers, one_node, settings};
 
 const ORG: &str = "acme";
@@ -56,17 +56,28 @@ fn flip_middle(path: &Path) {
     fs::write(path, bytes).expect("a file");
 }
 
+fn damage_oldest_audit_entries(cluster: &Cluster, node: u64) {
+    // A table's properties have the `name` of its column family.
+    let is_audit = |path: &PathBuf| {
+        let text = String::from_utf8_lossy(&fs::read(path).expect("a file")).into_owned();
+        path.extension().is_some_and(|extension| extension == "sst")
+            && text.contains("nameaudit")
+            && !text.contains("nameaudit-index")
+    };
+    let tables = power_loss::files(&cluster.data(node).join("state"));
+    let audit = tables.into_iter().find(is_audit).expect("a table");
+
+    let mut bytes = fs::read(&audit).expect("a table");
+    bytes[100] ^= 1;
+    fs::write(&audit, bytes).expect("a table");
+}
+
 /// Restarts a node and stops it again, which moves its data into table files.
 async fn flush_and_stop(cluster: &Cluster, node: u64) {
     cluster.stop(node);
     cluster.start_node(node).await;
     cluster.fresh_node(node).await;
     cluster.stop(node);
-}
-
-async fn logged(node: &Node, text: &str) {
-    let is_logged = || node.process.log_text().contains(text);
-    until(text, BOUND, async || is_logged().then_some(()).ok_or_else(|| node.process.tail())).await;
 }
 
 /// Starts a node that must refuse its data directory, and returns its last words.
@@ -95,14 +106,14 @@ async fn a_state_with_a_hole_is_rebuilt_and_its_files_are_deleted_afterwards() {
     cluster.stop(1);
     cluster.stop(2);
     cluster.start_node(3).await;
-    logged(cluster.node(3), "repaired damaged data").await;
+    cluster.node(3).process.wait_for_log("repaired damaged data").await;
     assert!(cluster.data(3).join("damaged").exists());
 
     cluster.start_node(1).await;
     cluster.start_node(2).await;
     assert_revocation_holds(&cluster).await;
     assert_eq!(state_repairs(&cluster, 3).await, 1.0);
-    logged(cluster.node(3), "damaged files deleted").await;
+    cluster.node(3).process.wait_for_log("damaged files deleted").await;
     assert!(!cluster.data(3).join("damaged").exists());
 
     let status = cluster.cli(ORG).expect(0, &["cluster", "status", "--hashes"]);
@@ -121,7 +132,7 @@ async fn a_node_without_state_and_snapshot_waits_for_a_peer_and_needs_no_leader(
     cluster.stop(1);
     cluster.stop(2);
     cluster.start_node(3).await;
-    logged(cluster.node(3), "start the other members").await;
+    cluster.node(3).process.wait_for_log("start the other members").await;
 
     // The repaired node completes the quorum.
     cluster.start_node(1).await;
@@ -136,22 +147,11 @@ async fn damage_that_is_found_later_heals_without_a_service_manager() {
     let cluster = cluster_with_a_revocation(one_node()).await;
     flush_and_stop(&cluster, 1).await;
 
-    // A table's properties have the `name` of its column family. A node reads the beginning of the
-    // audit log only after it has opened the state.
-    let is_audit = |path: &PathBuf| {
-        let text = String::from_utf8_lossy(&fs::read(path).expect("a file")).into_owned();
-        path.extension().is_some_and(|extension| extension == "sst")
-            && text.contains("nameaudit")
-            && !text.contains("nameaudit-index")
-    };
-    let tables = power_loss::files(&cluster.data(1).join("state"));
-    let audit = tables.into_iter().find(is_audit).expect("a table");
-    let mut bytes = fs::read(&audit).expect("a table");
-    bytes[100] ^= 1;
-    fs::write(&audit, bytes).expect("a table");
+    // A node reads the beginning of the audit log only after it has opened the state.
+    damage_oldest_audit_entries(&cluster, 1);
 
     cluster.node(1).process.start();
-    logged(cluster.node(1), "repaired damaged data").await;
+    cluster.node(1).process.wait_for_log("repaired damaged data").await;
     let log = cluster.node(1).process.log_text();
     let (before_repair, _) = log.split_once("the state is damaged").expect("the cause");
     assert!(before_repair.contains("storage failed"), "it was found at the start: {log}");
@@ -159,31 +159,6 @@ async fn damage_that_is_found_later_heals_without_a_service_manager() {
     cluster.node(1).caller.forget().await;
     assert_revocation_holds(&cluster).await;
     cluster.cli(ORG).expect(0, &["audit", "verify"]);
-}
-
-/// An older release can have left a hole that no local check finds, if its audit log was pruned.
-#[tokio::test(flavor = "multi_thread")]
-async fn a_node_whose_content_differs_is_outvoted_and_rebuilt() {
-    let cluster = cluster_with_a_revocation(settings()).await;
-    cluster.stop(3);
-
-    let state = RocksEngine::open(&cluster.data(3).join("state/gen-1"), Database::State);
-    let state = state.expect("the state");
-    let mut batch = Batch::default();
-    let scanned = state.scan(Space::Objects, &[0], &[0xff], Order::Ascending, &mut |key, _| {
-        if key.ends_with(b"\0s2\0t1") {
-            batch.delete(Space::Objects, key);
-        }
-        Ok(Visit::On)
-    });
-    scanned.and_then(|()| state.write(batch, true)).expect("a till is deleted");
-    drop(state);
-
-    cluster.start_node(3).await;
-    logged(cluster.node(3), "the content of node 3 is not that of the other nodes").await;
-    logged(cluster.node(3), "repaired damaged data").await;
-    cluster.node(3).caller.forget().await;
-    assert_revocation_holds(&cluster).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -254,6 +229,108 @@ async fn the_only_copy_is_backed_up_and_made_the_survivor_whatever_is_refused() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_policy_outlives_damage_to_both_the_raft_log_and_the_audit_log() {
+    let cluster = cluster_with_a_revocation(one_node()).await;
+    let cli = cluster.node_cli();
+    let (revision, content, _) = cluster.equal().await;
+    flush_and_stop(&cluster, 1).await;
+    flip_middle(&file(&cluster, 1, "raft", "MANIFEST"));
+    damage_oldest_audit_entries(&cluster, 1);
+    refusal(cluster.node(1)).await;
+
+    let [verified, backed_up, dry_run] = read_offline(&cli, &cluster.data(1), &cluster.config(1));
+    assert!(verified.code == 1 && verified.stderr.contains("failed verification"), "{verified}");
+    for report in [backed_up.stdout, dry_run.stderr] {
+        assert!(report.contains(&format!("verified up to revision {revision}.")), "{report}");
+        assert!(report.contains("The audit log before revision"), "{report}");
+    }
+
+    let config = format!("--config={}", cluster.config(1).display());
+    let forced = cli.expect(0, &["force-new-cluster", &config, "--confirm", "tests"]);
+    assert!(forced.stdout.contains("before-recovery-1"), "{forced}");
+    assert!(file(&cluster, 1, "before-recovery-1", "gen-1/CURRENT").exists());
+
+    cluster.start_node(1).await;
+    assert_revocation_holds(&cluster).await;
+    assert_eq!(cluster.equal().await.1, content);
+    cluster.cli(ORG).expect(0, &["audit", "verify"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_remedy_of_an_offline_verification_repairs_the_audit_log() {
+    let cluster = cluster_with_a_revocation(one_node()).await;
+    let data = format!("--data={}", cluster.data(1).display());
+    flush_and_stop(&cluster, 1).await;
+    damage_oldest_audit_entries(&cluster, 1);
+    let failed = cluster.node_cli().expect(1, &["audit", "verify", &data]);
+    assert!(failed.stderr.contains("start the node, and run `bailiwick audit verify`"), "{failed}");
+
+    cluster.node(1).process.start();
+    let verify = async || {
+        let ran = cluster.cli(ORG).run(&["audit", "verify"]);
+        (ran.code == 0).then_some(()).ok_or(ran.stderr)
+    };
+    until("the audit log is repaired", BOUND, verify).await;
+
+    cluster.stop(1);
+    let verified = cluster.node_cli().expect(0, &["audit", "verify", &data]);
+    assert!(verified.stdout.contains("revisions 1 to"), "{verified}");
+}
+
+/// On a disk of 1,000 MiB, the reserve is 50 MiB, and an ordinary snapshot leaves half of it free.
+#[tokio::test(flavor = "multi_thread")]
+async fn repairs_use_the_reserve_and_take_no_space_on_a_peer() {
+    if let Some(why) = Disk::unsupported() {
+        return Progress::begin().skipped(&why);
+    }
+    let cluster = cluster_with_a_revocation(Settings { disks: Some(1_000), ..short_log() }).await;
+    write_until_purged(&cluster.node(3).caller, 1).await;
+    flush_and_stop(&cluster, 3).await;
+
+    // The peers' snapshots then reach the beginning of node 3's log.
+    let caller = &cluster.node(1).caller;
+    cluster.leader().await;
+    let last = caller.status(false).await.expect("a status").last_log;
+    for peer in [1, 2] {
+        write_until_purged(&cluster.node(peer).caller, last).await;
+    }
+    (1..=3).for_each(|node| cluster.disk(node).fill(20));
+
+    flip_middle(&file(&cluster, 3, "state", "MANIFEST"));
+    flip_middle(&file(&cluster, 3, "snapshots", ".snap"));
+    cluster.start_node(3).await;
+    cluster.node(3).process.wait_for_log("repaired damaged data").await;
+
+    // The leader may have a later snapshot, and a running node keeps its reserve to receive that.
+    cluster.disk(3).empty();
+    cluster.fresh_node(3).await;
+
+    cluster.stop(3);
+    cluster.disk(3).fill(20);
+    flip_middle(&file(&cluster, 3, "snapshots", ".snap"));
+    cluster.start_node(3).await;
+    cluster.fresh().await;
+    cluster.equal().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_peer_replaces_a_snapshot_that_a_damaged_node_has_rejected() {
+    let cluster = cluster_with_a_revocation(Settings { nodes: 2, ..short_log() }).await;
+    for node in [1, 2] {
+        write_until_purged(&cluster.node(node).caller, 1).await;
+    }
+    flush_and_stop(&cluster, 2).await;
+    flip_middle(&file(&cluster, 2, "state", "MANIFEST"));
+    for node in [1, 2] {
+        flip_middle(&file(&cluster, node, "snapshots", ".snap"));
+    }
+
+    cluster.start_node(2).await;
+    cluster.fresh().await;
+    cluster.equal().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_state_beyond_repair_is_kept_and_leads_to_a_restore() {
     let cluster = cluster_with_a_revocation(Settings { nodes: 1, ..short_log() }).await;
     write_until_purged(&cluster.node(1).caller, 1).await;
@@ -263,8 +340,7 @@ async fn a_state_beyond_repair_is_kept_and_leads_to_a_restore() {
     flip_middle(&file(&cluster, 1, "snapshots", ".snap"));
 
     assert!(refusal(cluster.node(1)).await.contains("force-new-cluster"));
-    let config = format!("--config={}", cluster.config(1).display());
-    let refused = cluster.node_cli().expect(1, &["force-new-cluster", &config]);
-    assert!(refused.stderr.contains("restore a backup"), "{refused}");
+    let [_, _, refused] = read_offline(&cluster.node_cli(), &cluster.data(1), &cluster.config(1));
+    assert!(refused.code == 1 && refused.stderr.contains("restore a backup"), "{refused}");
     assert!(manifest.exists());
 }

@@ -50,6 +50,7 @@ mod on_disk {
     use crate::codec::frame;
     use crate::disk;
     use crate::engine::{Database, RocksEngine};
+    use crate::fault::FaultKind;
 
     /// The pointer file, which holds the generation's number as eight bytes in a frame.
     pub(crate) const POINTER: &str = "current";
@@ -62,6 +63,13 @@ mod on_disk {
 
         fn path(&self, generation: u64) -> PathBuf {
             self.directory.join(format!("gen-{generation}"))
+        }
+
+        /// The directory of the current generation.
+        pub(crate) fn current_path(&self) -> Result<PathBuf, Fault> {
+            let place = self.directory.display().to_string();
+            let missing = || Fault::new(FaultKind::Missing, place, "the state database is missing");
+            Ok(self.path(self.read_pointer()?.ok_or_else(missing)?))
         }
 
         fn read_pointer(&self) -> Result<Option<u64>, Fault> {

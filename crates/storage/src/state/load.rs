@@ -20,8 +20,29 @@ pub(crate) struct Loaded {
 
 /// Loads and verifies the state of one generation.
 pub(crate) fn load(engine: &dyn Engine) -> Result<Loaded, Fault> {
-    let in_engine =
-        |fault: Fault| Fault { place: format!("{} {}", engine.place(), fault.place), ..fault };
+    let loaded = load_rows(engine)?;
+
+    check_audit_end(engine, &loaded.mark).map_err(|fault| locate(engine, fault))?;
+    if engine.condition() == Condition::Unverified {
+        check_audit_chain(engine, &loaded.mark).map_err(|fault| locate(engine, fault))?;
+        check_content(engine, &loaded).map_err(|fault| locate(engine, fault))?;
+    }
+    Ok(loaded)
+}
+
+/// Like [`load`], but reads the audit log only if nothing else can verify the objects.
+#[cfg(feature = "rocksdb")]
+pub(crate) fn load_objects(engine: &dyn Engine) -> Result<Loaded, Fault> {
+    let loaded = load_rows(engine)?;
+
+    if engine.condition() == Condition::Unverified && !check_content(engine, &loaded)? {
+        check_audit_chain(engine, &loaded.mark)?;
+    }
+    Ok(loaded)
+}
+
+fn load_rows(engine: &dyn Engine) -> Result<Loaded, Fault> {
+    let in_engine = |fault| locate(engine, fault);
     let mark = read_watermark(engine)?;
 
     let mut state = with_mark(State::default(), &mark);
@@ -35,12 +56,12 @@ pub(crate) fn load(engine: &dyn Engine) -> Result<Loaded, Fault> {
         Ok(Visit::On)
     })?;
 
-    check_audit_end(engine, &mark).map_err(in_engine)?;
-    if engine.condition() == Condition::Unverified {
-        check_audit_chain(engine, &mark).map_err(in_engine)?;
-        check_content(engine, &mark, &state).map_err(in_engine)?;
-    }
     Ok(Loaded { state, mark })
+}
+
+/// Adds the database to a fault's place.
+fn locate(engine: &dyn Engine, fault: Fault) -> Fault {
+    Fault { place: format!("{} {}", engine.place(), fault.place), ..fault }
 }
 
 /// Reads the watermark, which every generation has.
@@ -48,8 +69,17 @@ pub(crate) fn read_watermark(engine: &dyn Engine) -> Result<Watermark, Fault> {
     let value = engine.get(Space::Watermark, watermark::KEY)?.ok_or_else(|| {
         Fault::new(FaultKind::Missing, engine.place(), "the state watermark is missing")
     })?;
-    watermark::decode(&value)
-        .map_err(|fault| Fault { place: format!("{} {}", engine.place(), fault.place), ..fault })
+    watermark::decode(&value).map_err(|fault| locate(engine, fault))
+}
+
+/// How far a generation had got, however damaged it is, if its watermark is still readable.
+#[cfg(feature = "rocksdb")]
+pub(crate) fn peek_watermark(generation: &std::path::Path) -> Option<Watermark> {
+    use crate::engine::rocks::Checks;
+    use crate::engine::{Database, RocksEngine};
+
+    let engine = RocksEngine::open_read_only(generation, Database::State, Checks::Nothing).ok()?;
+    read_watermark(&engine).ok()
 }
 
 /// Sets the fields of a state that the watermark stores.
@@ -76,21 +106,23 @@ fn check_audit_chain(engine: &dyn Engine, mark: &Watermark) -> Result<(), Fault>
     engine.scan(Space::Audit, &from, keys::END, Order::Ascending, &mut |key, value| {
         head = chain::extend(&head, keys::audit::revision(key)?, value)?;
         Ok(Visit::On)
-    })
+    })?;
+    chain::ensure_ends_in(&head, &mark.history)
 }
 
-/// Compares the state with the hash that an older release recorded at a clean shutdown, unless the
-/// state has advanced since.
-fn check_content(engine: &dyn Engine, mark: &Watermark, state: &State) -> Result<(), Fault> {
-    let Some(value) = engine.get(Space::Watermark, keys::content::KEY)? else { return Ok(()) };
+/// Compares the state with the hash that an older release recorded at a clean shutdown. Returns
+/// `false` if there is none, or if the state has advanced since.
+fn check_content(engine: &dyn Engine, Loaded { state, mark }: &Loaded) -> Result<bool, Fault> {
+    let Some(value) = engine.get(Space::Watermark, keys::content::KEY)? else { return Ok(false) };
     let (applied, content) = keys::content::decode(&value)?;
-    if Some(applied) == mark.applied && content_hash(state) != content {
+    let is_current = Some(applied) == mark.applied;
+    if is_current && content_hash(state) != content {
         return Err(Fault::corrupt(
             "objects",
             "the content hash does not match the one recorded at shutdown",
         ));
     }
-    Ok(())
+    Ok(is_current)
 }
 
 /// Checks that the last audit row has the chain head that the watermark records.

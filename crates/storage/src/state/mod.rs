@@ -10,9 +10,13 @@ pub(crate) mod persist;
 mod pruning;
 #[cfg(feature = "rocksdb")]
 pub(crate) mod rebuild;
+pub(crate) mod scrub;
+pub(crate) mod stored;
+#[cfg(feature = "rocksdb")]
+pub(crate) mod replay;
 
 use std::io;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 use bailiwick_decide::index::Index;
@@ -36,6 +40,7 @@ use apply::{Applied, Applier, Request};
 use generations::Generations;
 use load::Loaded;
 use persist::{Persister, WriteSet};
+use stored::StoredState;
 
 /// The maximum number of entries in one batch. A node that catches up therefore publishes its
 /// progress, and uses bounded memory.
@@ -47,7 +52,7 @@ const SNAPSHOT_RETRY: Duration =
 
 /// The state machine. Raft owns it, and applies one batch at a time.
 pub struct StateMachine {
-    applier: Worker<Applier>,
+    applier: Arc<Worker<Applier>>,
     shared: Arc<Shared>,
     /// Never sends. Dropping it tells [`crate::Storage`] that nothing more will be applied.
     _alive: watch::Sender<()>,
@@ -59,7 +64,9 @@ pub(crate) struct Shared {
     pub(crate) log: Arc<LogShared>,
     pub(crate) flush_tracker: Arc<FlushTracker>,
     pub(crate) health: Health,
+    pub(crate) applier: OnceLock<Weak<Worker<Applier>>>,
     pub(crate) persister: Arc<Worker<Persister>>,
+    pub(crate) stored: Arc<StoredState>,
     pub(crate) pending: Arc<PendingRows>,
     pub(crate) generations: Arc<dyn Generations>,
     pub(crate) snapshots: Arc<SnapshotStore>,
@@ -75,7 +82,8 @@ impl StateMachine {
         alive: watch::Sender<()>,
     ) -> Result<Self, Fault> {
         let applier = Applier::new(loaded.state, index, &loaded.mark, shared.audit.clone());
-        let applier = Worker::start(shared.driver, applier, shared.health.clone())?;
+        let applier = Arc::new(Worker::start(shared.driver, applier, shared.health.clone())?);
+        shared.applier.get_or_init(|| Arc::downgrade(&applier));
         Ok(Self { applier, shared, _alive: alive })
     }
 
@@ -233,7 +241,7 @@ impl<C: Types> RaftStateMachine<C> for StateMachine {
     }
 }
 
-/// Writes one view into a file, off the apply path.
+/// Writes a state that is at least as new as a view into a file, off the apply path.
 pub struct SnapshotBuilder {
     view: Arc<View>,
     shared: Arc<Shared>,
@@ -247,7 +255,7 @@ impl<C: Types> RaftSnapshotBuilder<C> for SnapshotBuilder {
     /// Retries transient faults, because any error would stop Raft's core.
     async fn build_snapshot(&mut self) -> Result<Snapshot, io::Error> {
         loop {
-            match snapshot::build(&self.shared, self.view.clone()).await {
+            match snapshot::build(&self.shared, self.view.clone(), self.should_retry).await {
                 Err(_) if snapshot::is_outdated(&self.shared, &self.view) => {
                     self.view = self.shared.views.load();
                 }

@@ -368,3 +368,29 @@ async fn the_stored_forms_never_change() {
     assert_eq!(keys::audit::follows(&history.head(8), &value), Ok(true));
     golden("erasure-v2-redaction-digest", &history.store.audit.verify().unwrap().redaction_digest);
 }
+
+#[cfg(feature = "rocksdb")]
+#[tokio::test(flavor = "multi_thread")]
+async fn an_offline_backup_is_redacted_by_an_erasure_that_only_the_log_has() {
+    let history = History::erasing().await;
+    let (erasure, earlier) = history.entries.split_last().unwrap();
+
+    let data = tempfile::tempdir().unwrap();
+    let owner = crate::IdentityExpectation { cluster: "c1".into(), node: 1 };
+    let mut store = Storage::open(data.path(), &owner).unwrap();
+    commit(&mut store, earlier.to_vec()).await;
+    let appended = [erasure.clone()];
+    RaftLogStorageExt::<TypeConfig>::blocking_append(&mut store.log, appended).await.unwrap();
+    log(&mut store).save_committed(Some(erasure.log_id)).await.unwrap();
+    store.storage.close();
+    drop(store);
+
+    let replica = crate::Salvage::read(data.path()).unwrap().replica;
+    assert_eq!(print(&replica.view), print(&view(&history.store)));
+    assert_eq!(Ok(replica.chain), history.store.audit.verify());
+
+    let mut backup = Vec::new();
+    replica.write_backup("backup", &mut backup).unwrap();
+    let text = String::from_utf8_lossy(&backup);
+    assert_eq!(PERSONAL.map(|personal| text.contains(personal)), [false; 4]);
+}

@@ -24,6 +24,7 @@ use super::{Batch, Condition, Database, Engine, Op, Order, Space, Visit, Visitor
 use crate::disk;
 use crate::fault::{Fault, FaultKind};
 use checksum::{Checksum, StoredChecksum};
+pub(crate) use open::Checks;
 use sync_mark::SyncMark;
 
 /// The largest key space that is compacted on request, which rewrites all of it.

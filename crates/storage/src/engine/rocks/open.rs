@@ -1,9 +1,9 @@
 //! Opens a database. It is first verified read-only, because RocksDB's recovery deletes files, and
 //! a database that is refused must stay as it was found.
 
-use std::fs::Permissions;
-use std::os::unix::fs::PermissionsExt;
-use std::path::Path;
+use std::fs::{DirBuilder, Permissions};
+use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
+use std::path::{Path, PathBuf};
 
 use parking_lot::Mutex;
 use rocksdb::{ColumnFamilyDescriptor, DB, DBRecoveryMode, DEFAULT_COLUMN_FAMILY_NAME, Options};
@@ -13,6 +13,7 @@ use super::sync_mark::SyncMark;
 use super::tails::Tails;
 use super::{Directory, RocksEngine, WriteState, fault};
 use crate::disk;
+use crate::disk_space::disk_free;
 use crate::engine::{Condition, Database, Engine};
 use crate::fault::{Fault, FaultKind};
 use crate::planted_bugs::Planted;
@@ -33,11 +34,27 @@ pub(super) const INFO_LOG_BYTES_MAX: usize = 16 << 20;
 /// The subdirectory in which a database is verified without its tails.
 const PREVIEW: &str = "preview";
 
+/// What opening a database verifies.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Checks {
+    /// That every table opens, and that the rows match the database's checksum.
+    All,
+    /// Only that checksum. A damaged table fails the reads that need it.
+    Checksum,
+    /// Rows may be missing or outdated.
+    Nothing,
+}
+
 impl RocksEngine {
     /// Opens a database that exists. Fails unless it holds all batches up to some point, and no
     /// others. The Raft log must also hold every synced batch.
     pub fn open(path: &Path, database: Database) -> Result<Self, Fault> {
-        let (Self { db, directory, condition, writes }, tails) = Self::verify(path, database)?;
+        // A crash can leave a preview behind.
+        let preview = path.join(PREVIEW);
+        disk::remove_directory(&preview)?;
+
+        let (verified, tails) = Self::verify(path, database, Checks::All, || Ok(preview))?;
+        let Self { db, directory, condition, writes } = verified;
         drop((db, directory));
 
         if let Condition::Truncated(loss) = &condition
@@ -59,9 +76,14 @@ impl RocksEngine {
         Self::open_for_writing(path, database, options(database), condition, writes.into_inner())
     }
 
-    /// Opens a database for reading, also if it has lost its last batches. Changes no file of it.
-    pub(crate) fn open_read_only(path: &Path, database: Database) -> Result<Self, Fault> {
-        Ok(Self::verify(path, database)?.0)
+    /// Opens a database for reading, also if it has lost its last batches. Writes nothing to its
+    /// directory.
+    pub(crate) fn open_read_only(
+        path: &Path,
+        database: Database,
+        checks: Checks,
+    ) -> Result<Self, Fault> {
+        Ok(Self::verify(path, database, checks, create_temporary_directory)?.0)
     }
 
     /// Creates a new database.
@@ -78,10 +100,16 @@ impl RocksEngine {
     fn open_for_writing(
         path: &Path,
         database: Database,
-        options: Options,
+        mut options: Options,
         condition: Condition,
         mut writes: WriteState,
     ) -> Result<Self, Fault> {
+        // RocksDB preallocates megabytes for each file, or else all the space that is left.
+        if disk_free(path).is_ok_and(|space| !space.has_spare_room()) {
+            let changed = options.get_options_from_string("allow_fallocate=false");
+            options = changed.map_err(|e| fault(path, &e))?;
+        }
+
         let db = DB::open_cf_descriptors(&options, path, families(database));
         let db = db.map_err(|e| fault(path, &e))?;
 
@@ -89,46 +117,42 @@ impl RocksEngine {
         Ok(Self { db, directory: Directory::new(path), condition, writes: Mutex::new(writes) })
     }
 
-    /// Opens a database read-only and without its tails, and compares it with its checksum.
-    fn verify(path: &Path, database: Database) -> Result<(Self, Tails), Fault> {
+    /// Opens a database read-only, and verifies it. If it has tails, a copy without them is opened,
+    /// in the directory that `preview` returns.
+    fn verify(
+        path: &Path,
+        database: Database,
+        checks: Checks,
+        preview: impl FnOnce() -> Result<PathBuf, Fault>,
+    ) -> Result<(Self, Tails), Fault> {
         if !disk::exists(&path.join("CURRENT"))? {
             let place = path.join("CURRENT").display().to_string();
             return Err(Fault::new(FaultKind::Missing, place, "the database file is missing"));
         }
 
         let tails = Tails::find(path, SyncMark::read(path)?)?;
-        let mut engine = Self::open_without(&tails, path, database)?;
-
-        let stored = engine.stored_checksum()?;
-        let computed = Checksum::compute(&engine, database)?;
-        engine.condition = engine.judge(stored, &computed, &tails)?;
-        engine.writes = Mutex::new(WriteState::new(computed, stored.sequence));
-        Ok((engine, tails))
-    }
-
-    /// Opens a database read-only, as it would be without its tails.
-    fn open_without(tails: &Tails, path: &Path, database: Database) -> Result<Self, Fault> {
-        // A crash can leave a preview behind.
-        let preview = path.join(PREVIEW);
-        disk::remove_directory(&preview)?;
-
         let directory = Directory::new(path);
-        let mut source = path;
+        let mut source = path.to_owned();
         if !tails.is_empty() && !Planted::KeepTornTails.is_active() {
-            directory.delete_when_closed(preview.clone());
-            tails.preview(path, &preview)?;
-            source = &preview;
+            source = preview()?;
+            directory.delete_when_closed(source.clone());
+            tails.preview(path, &source)?;
         }
 
-        let db = DB::open_cf_descriptors_read_only(
-            &options(database),
-            source,
-            families(database),
-            false,
-        );
+        let mut options = options(database);
+        options.set_paranoid_checks(checks == Checks::All);
+        let db = DB::open_cf_descriptors_read_only(&options, source, families(database), false);
         let db = db.map_err(|e| fault(path, &e))?;
         let writes = Mutex::new(WriteState::new(Checksum::new(database), 0));
-        Ok(Self { db, directory, condition: Condition::Unverified, writes })
+        let mut engine = Self { db, directory, condition: Condition::Unverified, writes };
+
+        if checks != Checks::Nothing {
+            let stored = engine.stored_checksum()?;
+            let computed = Checksum::compute(&engine, database)?;
+            engine.condition = engine.judge(stored, &computed, &tails)?;
+            engine.writes = Mutex::new(WriteState::new(computed, stored.sequence));
+        }
+        Ok((engine, tails))
     }
 
     fn stored_checksum(&self) -> Result<StoredChecksum, Fault> {
@@ -162,6 +186,21 @@ impl RocksEngine {
             (false, _) => Err(damage("the database does not match its checksum: writes are lost")),
         }
     }
+}
+
+/// Creates a private directory. A container with a read-only root file system has only `/dev/shm`.
+fn create_temporary_directory() -> Result<PathBuf, Fault> {
+    let name = format!("bailiwick-{PREVIEW}-{:016x}", rand::random::<u64>());
+    let create = |parent: &Path| {
+        let path = parent.join(&name);
+        DirBuilder::new().mode(0o700).create(&path).map(|()| path)
+    };
+
+    let parent = std::env::temp_dir();
+    create(&parent).or_else(|_| create(Path::new("/dev/shm"))).map_err(|error| {
+        let fault = Fault::io(parent.display().to_string(), &error);
+        fault.while_doing("creating a temporary directory (`TMPDIR` selects another)")
+    })
 }
 
 fn options(database: Database) -> Options {

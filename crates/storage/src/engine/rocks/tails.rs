@@ -5,6 +5,7 @@
 //! afterwards, from [`Tails::synced`].
 
 use std::fs::{self, File, OpenOptions};
+use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 
 use super::record_log::{self, BatchHeader};
@@ -76,7 +77,7 @@ impl Tails {
                     bytes.truncate(*length);
                     fs::write(copy.join(name), bytes)
                 }),
-                None => std::os::unix::fs::symlink(Path::new("..").join(name), copy.join(name)),
+                None => std::path::absolute(&path).and_then(|path| symlink(path, copy.join(name))),
             };
             written.map_err(|e| Fault::io(copy.display().to_string(), &e))?;
         }

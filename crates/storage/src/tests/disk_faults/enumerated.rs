@@ -5,11 +5,13 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::fixture::{Fixture, GRANTS, files, owner};
+use super::fixture::{Fixture, GRANTS, LAST, file, files, owner};
 use crate::engine::rocks::record_log;
 use crate::repair::Part;
 use crate::tests::*;
-use crate::{DirectoryRegistry, Fault, FaultKind, Identity, REPLACE_OR_RECOVER, UsageStore};
+use crate::{
+    DirectoryRegistry, Fault, FaultKind, Identity, REPLACE_OR_RECOVER, Salvage, UsageStore,
+};
 
 const SECTOR: usize = 512;
 /// The quick tests try one case in this many, apart from those at the end of a manifest or a WAL.
@@ -94,12 +96,20 @@ async fn try_cases(fixture: &Fixture, step: usize, is_selected: fn(&Path, Damage
         cases.extend(selected.map(|(damage, is_always)| (name.clone(), damage, is_always)));
     }
 
+    let snapshot = fs::read(file(fixture.path(), "snapshots", ".snap")).unwrap();
+    let (_, in_snapshot) = crate::snapshot::state_of("snapshot", &*snapshot).unwrap();
+
     let mut counts = BTreeMap::<Outcome, usize>::new();
     for (n, (name, damage, is_always)) in cases.into_iter().enumerate() {
         if is_always || n % step == 0 {
             eprintln!("{}: {damage:?}", name.display());
             let copy = fixture.copy();
             damage.inflict(&copy.path().join(&name));
+
+            let replica = fixture.salvage(copy.path()).replica;
+            assert_eq!(replica.last_log_id().map(|id| id.index), Some(LAST), "changes are lost");
+            assert!(replica.chain.from <= in_snapshot.from, "audit rows are lost");
+            drop(replica);
 
             let outcome = start(fixture, copy.path()).await;
             let is_derived = ["state", "snapshots", "usage"].iter().any(|it| name.starts_with(it));
@@ -150,26 +160,22 @@ async fn start(fixture: &Fixture, data: &Path) -> Outcome {
     if repairs() == repairs_before { Outcome::Intact } else { Outcome::Healed }
 }
 
-/// Takes the storage's steps of `backup create` and `force-new-cluster`.
+/// Takes the storage's steps of `force-new-cluster`.
 async fn follow_remedy(fixture: &Fixture, data: &Path, fault: &Fault) {
     assert!(fault.to_string().ends_with(REPLACE_OR_RECOVER), "{fault}");
-
-    let (mut store, salvage) = Storage::salvage(data).unwrap();
-    recover(&mut store).await;
-    fixture.assert_true_state(&store);
-    assert_eq!(view(&store).applied_index(), Some(super::fixture::LAST), "the state is intact");
-    assert_valid_backup(&store).await;
-    store.storage.close();
-    drop(store);
+    let identity = Identity::new(&owner());
+    fixture.salvage(data).restore(&identity).unwrap().storage.close();
 
     let restart = Storage::open(data, &owner()).and_then(|_| DirectoryRegistry::start(data, true));
-    assert!(restart.is_err(), "a backup must not let the node rejoin its cluster");
+    assert!(restart.is_err(), "an interrupted restore must not let the node rejoin its cluster");
 
     DirectoryRegistry::delete(data).unwrap();
-    salvage.finish(data, &Identity::new(&owner())).unwrap();
+    Salvage::finish(data, &identity).unwrap();
     let mut store = Storage::open(data, &owner()).unwrap();
     recover(&mut store).await;
     fixture.assert_true_state(&store);
+    assert_eq!(view(&store).applied_index(), Some(LAST), "the state is intact");
+    assert_valid_backup(&store).await;
 }
 
 async fn assert_valid_backup(store: &Opened) {

@@ -9,7 +9,10 @@ use tempfile::TempDir;
 
 use crate::tests::*;
 use crate::types::{LogId, Vote};
-use crate::{DirectoryRegistry, IdentityExpectation, UsageMark, UsageStore, decode_envelope};
+use crate::{
+    DirectoryRegistry, IdentityExpectation, Salvage, UsageMark, UsageStore, decode_envelope,
+    snapshot,
+};
 
 /// The last entry of the log.
 pub const LAST: u64 = 59;
@@ -97,6 +100,24 @@ impl Fixture {
         assert_eq!(print(&view), self.states[&view.applied_index()], "the state is wrong");
     }
 
+    /// Reads a directory offline. Asserts that the state and its backup are ones that the log has
+    /// produced, and that no file is changed.
+    pub fn salvage(&self, data: &Path) -> Salvage {
+        let before = files(data);
+        let salvage = Salvage::read(data).unwrap();
+        let view = &salvage.replica.view;
+        assert_eq!(print(view), self.states[&view.applied_index()], "the state is wrong");
+
+        let mut backup = Vec::new();
+        salvage.replica.write_backup("backup", &mut backup).unwrap();
+        let (state, chain) = snapshot::state_of("backup", &*backup).unwrap();
+        assert_eq!(content_hash(&state), content_hash(&view.state));
+        assert_eq!(chain, salvage.replica.chain);
+
+        assert!(files(data) == before, "reading has changed the directory");
+        salvage
+    }
+
     /// Asserts that a store has forgotten neither its vote nor an entry, and applies all entries.
     pub async fn assert_complete(&self, store: &mut Opened) {
         self.assert_true_state(store);
@@ -150,6 +171,13 @@ pub fn file(directory: &Path, part: &str, kind: &str) -> PathBuf {
     let is_wanted =
         |path: &PathBuf| [part, kind].iter().all(|it| path.to_str().unwrap().contains(it));
     directory.join(files(directory).into_keys().rfind(is_wanted).unwrap())
+}
+
+pub fn flip_middle(path: &Path) {
+    let mut bytes = fs::read(path).unwrap();
+    let middle = bytes.len() / 2;
+    bytes[middle] ^= 1;
+    fs::write(path, bytes).unwrap();
 }
 
 pub fn copy(from: &Path, to: &Path) {

@@ -4,6 +4,7 @@
 mod enumerated;
 mod fixture;
 mod repairs;
+mod salvage;
 mod torn;
 
 use std::process::Command;

@@ -6,7 +6,8 @@ use std::path::Path;
 use bailiwick_model::ids::{ObjectId, Revision};
 use rocksdb::{DB, Options};
 
-use super::fixture::{Fixture, LAST, file, files, owner, scratch, take_snapshot};
+use super::fixture::{Fixture, LAST, file, files, flip_middle, owner, scratch, take_snapshot};
+use crate::engine::rocks::Checks;
 use crate::engine::{Condition, Database, RocksEngine, Space};
 use crate::repair::{self, Part};
 use crate::tests::*;
@@ -16,13 +17,6 @@ use crate::{FaultKind, Receiving, SnapshotFile, keys, snapshot};
 fn as_older_release(path: &Path) -> DB {
     let options = Options::default();
     DB::open_cf(&options, path, DB::list_cf(&options, path).unwrap()).unwrap()
-}
-
-fn flip_middle(path: &Path) {
-    let mut bytes = fs::read(path).unwrap();
-    let middle = bytes.len() / 2;
-    bytes[middle] ^= 1;
-    fs::write(path, bytes).unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -39,7 +33,8 @@ async fn writes_of_an_older_release_are_not_damage() {
         .unwrap();
     drop(db);
 
-    let condition = || RocksEngine::open_read_only(&state, Database::State).unwrap().condition();
+    let condition =
+        || RocksEngine::open_read_only(&state, Database::State, Checks::All).unwrap().condition();
     assert_eq!(condition(), Condition::Unverified);
     fixture.assert_complete(&mut Storage::open(fixture.path(), &owner()).unwrap()).await;
 
@@ -58,11 +53,10 @@ async fn a_hole_that_an_older_release_left_is_not_certified() {
     delete(Space::Audit, &keys::audit::key(Revision(25))).unwrap();
     drop(db);
 
-    let identity = crate::Identity::new(&owner());
-    for _ in 0..2 {
-        let fault = Storage::open_without_repair(fixture.path(), &identity).err().unwrap();
-        assert!(fault.cause.contains("broken before revision 26"), "{fault}");
-    }
+    let salvage = fixture.salvage(fixture.path());
+    let fault = salvage.state_damage.clone().unwrap();
+    assert!(fault.cause.contains("broken before revision 26"), "{fault}");
+    drop(salvage);
 
     fixture.assert_complete(&mut Storage::open(fixture.path(), &owner()).unwrap()).await;
     let kept = repair::damaged_files(fixture.path()).unwrap().unwrap();
@@ -97,10 +91,11 @@ async fn entries_that_conflict_with_a_peers_snapshot_are_dropped() {
     let mut store = Storage::open(fixture.path(), &owner()).unwrap();
     let uncommitted = [in_term(3, LAST + 1), in_term(3, LAST + 2)];
     RaftLogStorageExt::<TypeConfig>::blocking_append(&mut store.log, uncommitted).await.unwrap();
-    store.storage.distrust_state("outvoted");
     drop(store);
 
-    // The node's own snapshot may have the same defect.
+    crate::repair::set_aside_snapshots(fixture.path()).unwrap();
+    crate::repair::request_rebuild(fixture.path(), &crate::Fault::corrupt("state", "test"))
+        .unwrap();
     let fault = Storage::open(fixture.path(), &owner()).err().unwrap();
     assert_eq!(fault.kind, FaultKind::DamagedState, "{fault}");
 
@@ -135,18 +130,6 @@ async fn a_missing_state_is_rebuilt_and_a_missing_log_is_refused() {
     fs::remove_dir_all(fixture.path().join("raft")).unwrap();
     let fault = Storage::open(fixture.path(), &owner()).err().unwrap();
     assert!(fault.kind == FaultKind::Missing && fault.place.contains("raft"), "{fault}");
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_snapshot_is_salvaged_if_both_the_log_and_the_state_are_damaged() {
-    let fixture = Fixture::killed().await;
-    fs::remove_dir_all(fixture.path().join("raft")).unwrap();
-    repair::request_rebuild(fixture.path(), &crate::Fault::corrupt("audit", "a bad row")).unwrap();
-
-    let (store, salvage) = Storage::salvage(fixture.path()).unwrap();
-    assert!(salvage.log_damage().is_some());
-    assert_eq!(view(&store).applied_index(), Some(19));
-    fixture.assert_true_state(&store);
 }
 
 fn receive(data: &Path, backup: &SnapshotFile) {
