@@ -1,6 +1,8 @@
 //! Backups of a running cluster. A backup has this node's state and its whole audit log, with every
 //! change acknowledged before the request. The client requests each chunk separately, so a slow
 //! client blocks nothing. A backup has succeeded once its client confirms that it has stored it.
+//!
+//! A member whose state is damaged downloads this node's snapshot in the same way.
 
 mod downloads;
 mod last_success;
@@ -34,7 +36,7 @@ pub const TOPIC: &str = "backup-succeeded";
 const ANNOUNCE_WAIT: Duration = Duration::from_secs(2);
 /// How long a request waits for the file before the client is told to retry.
 const WRITE_WAIT: Duration = Duration::from_secs(10);
-/// How often idle backups are closed.
+/// How often idle backups are closed, and a member asks for a snapshot that is being written.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The most data in one reply.
 const CHUNK_BYTES: usize = 4 * 1024 * 1024;
@@ -42,7 +44,7 @@ const CHUNK_BYTES: usize = 4 * 1024 * 1024;
 /// A backup that is being read.
 #[derive(Clone)]
 struct OpenBackup {
-    /// The SHA-256 of the file, in hex.
+    /// The SHA-256 of a backup's file, in hex, or a random ID for a snapshot.
     id: String,
     file: SnapshotFile,
     revision: Revision,
@@ -177,6 +179,62 @@ impl Backups {
         Ok(reply)
     }
 
+    /// Reads a chunk of the current snapshot for a damaged member, which takes no disk space here.
+    /// A reply without an ID means that a snapshot which covers the requested index is on its way.
+    pub async fn read_snapshot(
+        &self,
+        member: &CredentialId,
+        request: &BackupRequest,
+    ) -> Result<BackupReply, ApiError> {
+        if !request.id.is_empty() {
+            return self.read_chunk(self.find_download(member, &request.id)?, request.offset).await;
+        }
+
+        let index = request.index.unwrap_or(0);
+        let Some(file) = self.snapshot_covering(index).await? else {
+            return Ok(BackupReply { node: self.consensus.id, index, ..BackupReply::default() });
+        };
+
+        // The member rejects a damaged file. By its next attempt, this node has found that too.
+        let storage = self.storage.clone();
+        tokio::task::spawn_blocking(move || storage.verify_snapshot());
+
+        let id = ulid::Ulid::generate().to_string();
+        let snapshot = OpenBackup { id, file, revision: Revision::default() };
+        self.open_download(member, &snapshot)?;
+        self.read_chunk(snapshot, request.offset).await
+    }
+
+    /// The current snapshot, if it is intact and covers `index`. Otherwise requests a new one.
+    async fn snapshot_covering(&self, index: u64) -> Result<Option<SnapshotFile>, ApiError> {
+        let covers =
+            |file: &SnapshotFile| file.meta().last_log_id.is_some_and(|it| it.index >= index);
+        let current = self.storage.snapshot().filter(covers);
+        if current.is_some() && !self.storage.is_snapshot_damaged() {
+            return Ok(current);
+        }
+
+        if self.views.load().applied_index() < Some(index) {
+            return Err(unavailable("this node is behind"));
+        }
+        if let Some(Fault { cause, .. }) = self.storage.snapshot_fault() {
+            return Err(ApiError::new(ApiError::DISK_FULL, cause));
+        }
+
+        // The member repeats its request as soon as it has the reply.
+        self.consensus.raft.trigger().snapshot().await.map_err(unavailable)?;
+        tokio::time::sleep(POLL_INTERVAL).await;
+        Ok(None)
+    }
+
+    fn open_download(&self, owner: &CredentialId, backup: &OpenBackup) -> Result<(), ApiError> {
+        self.downloads.lock().open(owner, &backup.id, backup.clone()).map_err(|Full| {
+            let node = self.consensus.id;
+            let message = format!("node {node} is serving too many backups: try again later");
+            ApiError::new(ApiError::OVERLOADED, message)
+        })
+    }
+
     /// Downloads exist only in memory, so a client must start again after this node restarts.
     fn find_download(&self, credential: &CredentialId, id: &str) -> Result<OpenBackup, ApiError> {
         let backup = self.downloads.lock().get(credential, id);
@@ -204,11 +262,7 @@ impl Backups {
         };
         let backup = written?;
 
-        self.downloads.lock().open(credential, &backup.id, backup.clone()).map_err(|Full| {
-            let node = self.consensus.id;
-            let message = format!("node {node} is serving too many backups: try again later");
-            ApiError::new(ApiError::OVERLOADED, message)
-        })?;
+        self.open_download(credential, &backup)?;
         Ok(Started::Open(Box::new(backup)))
     }
 

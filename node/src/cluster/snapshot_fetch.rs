@@ -7,12 +7,12 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use bailiwick_rpc::api::{BackupReply, BackupRequest};
+use bailiwick_rpc::api::{ApiError, BackupReply, BackupRequest};
 use bailiwick_rpc::codec::context_within;
 use bailiwick_rpc::connect::{ConnectError, connect_to_peer};
 use bailiwick_rpc::identity::PeerIdentity;
 use bailiwick_rpc::net::Net;
-use bailiwick_rpc::peer::{PEER_SERVICE, PeerClient};
+use bailiwick_rpc::peer::{PEER_SERVICE, PeerClient, PeerFault, PeerFaultCode};
 use bailiwick_rpc::preface::{ClientHello, Refusal, RefusalCode};
 use bailiwick_rpc::server::{Connection, Handler};
 use bailiwick_rpc::tls::PeerTls;
@@ -43,6 +43,8 @@ const REMINDER_INTERVAL: Duration = Duration::from_secs(60);
 enum Failure {
     /// It did not answer, and may yet have one.
     Silent,
+    /// It cannot help yet, for this reason.
+    Postponed(String),
     /// It has answered, and this is why it cannot help.
     Declined(String),
     /// This node's own disk has failed.
@@ -57,8 +59,8 @@ pub(crate) struct SnapshotFetch<'a> {
 }
 
 impl SnapshotFetch<'_> {
-    /// Fetches a snapshot that covers the log up to `index`. Waits for as long as a member that has
-    /// never answered may have one, and otherwise fails with `damage` and the members' reasons.
+    /// Fetches a snapshot that covers the log up to `index`. Waits for as long as a member may
+    /// yet supply one, and otherwise fails with `damage` and the members' reasons.
     pub async fn fetch(&self, index: u64, damage: &Fault) -> Result<SnapshotFile, Fault> {
         let own = self.config.own_member().map(|(_, member)| member);
         let others = self.config.initial_members.iter().filter(|member| Some(*member) != own);
@@ -68,11 +70,16 @@ impl SnapshotFetch<'_> {
         let mut reminder = began;
         let mut reasons = BTreeMap::new();
         loop {
+            let mut obstacles = BTreeMap::new();
             for &address in &addresses {
                 match self.fetch_from(address, index).await {
                     Ok(file) => return Ok(file),
                     Err(Failure::Local(fault)) => return Err(fault),
                     Err(Failure::Declined(reason)) => drop(reasons.insert(address, reason)),
+                    Err(Failure::Postponed(reason)) => {
+                        reasons.remove(address);
+                        obstacles.insert(address, reason);
+                    }
                     Err(Failure::Silent) => {}
                 }
             }
@@ -83,7 +90,8 @@ impl SnapshotFetch<'_> {
             }
             if Instant::now() >= reminder {
                 reminder = Instant::now() + REMINDER_INTERVAL;
-                warn!(place = damage.place, cause = damage.cause, "{}", Repairing::MESSAGE);
+                let Fault { place, cause, .. } = damage;
+                warn!(place, cause, "{}{}", Repairing::MESSAGE, list_answers(&obstacles));
             }
             sleep(RETRY_PAUSE).await;
         }
@@ -92,7 +100,7 @@ impl SnapshotFetch<'_> {
     async fn fetch_from(&self, address: &str, index: u64) -> Result<SnapshotFile, Failure> {
         let client = self.connect(address).await?;
         let directory = snapshot::directory(&self.config.data);
-        let mut receiving = Receiving::create(&directory).map_err(Failure::Local)?;
+        let mut receiving = Receiving::create(&directory).map_err(Failure::Local)?.using_reserve();
 
         // A reply without an ID means that the member is still writing the file.
         let mut request = BackupRequest { index: Some(index), ..BackupRequest::default() };
@@ -107,9 +115,11 @@ impl SnapshotFetch<'_> {
         }
 
         info!(from = address, bytes = receiving.len(), "snapshot fetched");
-        block_in_place(|| receiving.finish()).map_err(|fault| match fault.kind.is_transient() {
-            true => Failure::Local(fault),
-            false => Failure::Declined(fault.cause),
+        block_in_place(|| receiving.finish()).map_err(|fault| match fault.kind {
+            kind if kind.is_transient() => Failure::Local(fault),
+            // The member replaces a snapshot that has rotted on its disk.
+            kind if kind.is_damage() => Failure::Postponed(fault.cause),
+            _newer => Failure::Declined(fault.cause),
         })
     }
 
@@ -135,9 +145,22 @@ async fn ask(client: &PeerClient, request: &BackupRequest) -> Result<BackupReply
 
     match client.ask(context_within(CHUNK_WAIT), TOPIC.to_owned(), request).await {
         Ok(Ok(reply)) => wire::decode(&reply).map_err(declined),
+        Ok(Err(fault)) if fault.code == PeerFaultCode::UNAVAILABLE => {
+            Err(Failure::Postponed(fault.message))
+        }
         Ok(Err(fault)) => Err(Failure::Declined(fault.message)),
         Err(_broken) => Err(Failure::Silent),
     }
+}
+
+/// Converts this node's refusal to send a snapshot, so that the member knows whether to wait.
+pub(super) fn refusal(error: ApiError) -> PeerFault {
+    let will_pass = [ApiError::DISK_FULL, ApiError::OVERLOADED, ApiError::BACKUP_GONE];
+    let code = match will_pass.contains(&&*error.code) {
+        true => PeerFaultCode::UNAVAILABLE,
+        false => PeerFaultCode::STOPPED,
+    };
+    PeerFault::new(code, error.message)
 }
 
 /// The incarnation that the damaged state belonged to, or 0. A member of another one refuses it.
@@ -145,9 +168,12 @@ fn last_incarnation(data: &Path) -> u64 {
     Confirmation::read(data).ok().flatten().map_or(0, |record| record.incarnation)
 }
 
+fn list_answers(reasons: &BTreeMap<&str, String>) -> String {
+    reasons.iter().map(|(address, reason)| format!(" [{address}: {reason}]")).collect()
+}
+
 fn beyond_repair(damage: &Fault, reasons: &BTreeMap<&str, String>) -> Fault {
-    let answers: String =
-        reasons.iter().map(|(address, reason)| format!(" [{address}: {reason}]")).collect();
+    let answers = list_answers(reasons);
     let cause = format!(
         "{}, and neither this node nor another in `initial_members` has a snapshot from which to \
          rebuild the state{answers}",

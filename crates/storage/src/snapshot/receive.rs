@@ -11,12 +11,13 @@ use crate::fault::{Fault, FaultKind};
 use crate::{disk, disk_space};
 
 /// A snapshot that is being received. Dropping it deletes the file. Its methods block on the disk,
-/// and never use the space that is reserved for the log and the state.
+/// and by default never use the space that is reserved for the log and the state.
 #[derive(Debug)]
 pub struct Receiving {
     temporary: TemporaryFile,
     file: File,
     len: u64,
+    keeps_reserve: bool,
 }
 
 impl Receiving {
@@ -24,7 +25,12 @@ impl Receiving {
     pub fn create(directory: &Path) -> Result<Self, Fault> {
         disk::create_directory(directory)?;
         let (temporary, file) = TemporaryFile::create(directory, "receiving")?;
-        Ok(Self { temporary, file, len: 0 })
+        Ok(Self { temporary, file, len: 0, keeps_reserve: true })
+    }
+
+    /// Lets the file use the reserve, for a repair without which the node cannot start.
+    pub fn using_reserve(self) -> Self {
+        Self { keeps_reserve: false, ..self }
     }
 
     /// Fails unless the disk has room for the rest of a snapshot of this total size, and for the
@@ -34,6 +40,10 @@ impl Receiving {
     }
 
     fn ensure_space(&self, bytes: u64) -> Result<(), Fault> {
+        if !self.keeps_reserve {
+            return Ok(());
+        }
+
         let directory = self.temporary.0.parent().unwrap_or(&self.temporary.0);
         disk_space::ensure_space(directory, bytes).map_err(|e| Fault::io(self.place(), &e))
     }
