@@ -1,13 +1,13 @@
-//! The leader plans, and the other nodes write the results: builds with different rules, wrong
-//! objects, entries in flight, and the audit entries of membership changes.
+//! The leader plans, and the other nodes write the results: builds with different rules, entries
+//! in flight, and the audit entries of membership changes.
 
 use std::time::Duration;
 
 use bailiwick_policy::command::Command;
 
 use bailiwick_rpc::api::{
-    At, AuditQuery, MemberChange, MemberChangeRequest, NodeStatus, PreviewRequest, SubmitReply,
-    SubmitRequest, encode_command,
+    At, AuditQuery, MemberChange, MemberChangeRequest, PreviewRequest, SubmitReply, SubmitRequest,
+    encode_command,
 };
 use bailiwick_tests::harness::caller::request;
 use bailiwick_tests::harness::*;
@@ -92,40 +92,6 @@ async fn builds_with_different_rules_keep_equal_histories_while_leadership_moves
         }
         cluster.equal().await;
     }
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_node_with_a_wrong_object_is_outvoted_once_the_object_changes() {
-    let env = vec![(3, "BAILIWICK_PLANT", "wrong-object")];
-    let cluster = Cluster::start(Settings { env, ..settings() }).await;
-    let leader = &cluster.node(1).caller;
-    lead(&cluster, 1).await;
-    seed::retailer(leader, ORG, 4).await;
-    let (_, created) = leader.change(&seed::stores(ORG, ["planted"])).await;
-    let histories = async |revision| {
-        cluster.reached(revision).await;
-        let nodes = cluster.status(false).await;
-        [1, 2].map(|other| nodes[other].history_hash == nodes[0].history_hash)
-    };
-    assert_eq!(histories(created).await, [true, true]);
-    let (_, changed) = leader.change(&seed::allocate(ORG, &["planted"], Some("Instore"))).await;
-    assert_eq!(histories(changed).await, [true, false]);
-
-    // A node compares its history once a minute, and when it starts.
-    cluster.stop(3);
-    cluster.start_node(3).await;
-
-    let diverged = until("an alarm", 2 * BOUND, async || {
-        let status = leader.cluster_status(false).await.map_err(|why| why.to_string())?;
-        let is_diverged =
-            |node: &&NodeStatus| node.alarms.iter().any(|it| it.starts_with("state diverged"));
-        let ids: Vec<u64> = status.nodes.iter().filter(is_diverged).map(|node| node.id).collect();
-        if ids.is_empty() { Err("no node has diverged".to_owned()) } else { Ok(ids) }
-    });
-    assert_eq!(diverged.await, [3]);
-    let check = check_of(ORG, "till:s1/t1", "GET", "/v2/tasks", At::Local);
-    let reply = cluster.node(3).caller.check(check).await.expect("a reply");
-    assert_eq!(reply.reason, "state_unavailable");
 }
 
 #[tokio::test(flavor = "multi_thread")]

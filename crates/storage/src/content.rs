@@ -64,24 +64,12 @@ pub fn content_hash(state: &State) -> [u8; 32] {
             | Object::Attachment(_) => {}
         }
 
-        add_object(&mut hash, &object);
+        for part in [object::key(&object.id()), object::body(&object)] {
+            hash.update((part.len() as u64).to_be_bytes());
+            hash.update(&part);
+        }
     }
     hash.finalize().into()
-}
-
-/// The SHA-256 of every object in full. Unlike [`content_hash`], it is equal only among the nodes
-/// of one cluster, and covers everything that can affect a decision.
-pub fn objects_hash(state: &State) -> [u8; 32] {
-    let mut hash = Sha256::new();
-    state.objects().for_each(|object| add_object(&mut hash, &object));
-    hash.finalize().into()
-}
-
-fn add_object(hash: &mut Sha256, object: &Object) {
-    for part in [object::key(&object.id()), object::body(object)] {
-        hash.update((part.len() as u64).to_be_bytes());
-        hash.update(&part);
-    }
 }
 
 #[cfg(test)]
@@ -126,7 +114,7 @@ mod tests {
         assert_ne!(content_hash(&state(&objects)), before);
     }
 
-    /// Builds that word a message differently must still agree on both hashes that nodes compare.
+    /// Builds that word a message differently must still agree on both hashes.
     #[test]
     fn messages_enter_neither_the_content_hash_nor_the_history_hash() {
         let execute_worded = |text: &str, is_rejected: bool| {

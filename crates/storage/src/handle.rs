@@ -1,13 +1,16 @@
 //! The handle through which a node monitors, maintains and closes its storage.
 
 use std::any::Any;
+use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
 
+use bailiwick_model::effects::Write;
 use bailiwick_model::ids::Revision;
 use tokio::sync::watch;
 
 use crate::audit::PendingRows;
+use crate::codec::{Logged, decode_payload};
 use crate::disk_space::{self, DiskSpace};
 use crate::fault::{Fault, FaultKind};
 use crate::health::Health;
@@ -15,8 +18,8 @@ use crate::identity::Identity;
 use crate::log::LogShared;
 use crate::progress::FlushTracker;
 use crate::snapshot::{self, SnapshotFile, SnapshotStore};
-use crate::state::Shared;
-use crate::types::LogId;
+use crate::state::{Shared, scrub};
+use crate::types::{LogId, Payload};
 use crate::views::Views;
 use crate::{older_rows, repair};
 
@@ -49,13 +52,55 @@ impl Storage {
         self.health.clone()
     }
 
-    /// Fails the storage, because its state differs from that of the other nodes. The snapshot may
-    /// have the same defect, so the rebuild does not use it. Blocks on the disk.
-    pub fn distrust_state(&self, reason: &str) {
-        if let Err(error) = repair::record_outvoted(&self.directory, reason) {
-            tracing::error!(%error, "cannot record that the state has diverged");
+    /// Compares the state in memory with its database, and replaces the index that checks read.
+    /// A difference fails the storage, so that the state is rebuilt.
+    pub async fn scrub(&self) -> Result<(), Fault> {
+        let shared = self.shared()?;
+        scrub::run(&shared).await.map_err(|fault| shared.audit.report(fault))
+    }
+
+    /// Compares the objects that a planned entry replaces with their rows. The entry is derived
+    /// from them, so it would copy a fault to every node. A difference fails the storage. Blocks on
+    /// the disk.
+    pub fn verify_planned(&self, payload: &Payload) -> Result<(), Fault> {
+        self.health.check()?;
+        let shared = self.shared()?;
+        let Logged::Effects(effects) = decode_payload(payload)? else { return Ok(()) };
+
+        let written = effects.steps.iter().flat_map(|step| &step.writes).map(|write| match write {
+            Write::Put(object) => object.id(),
+            Write::Remove(id) => id.clone(),
+        });
+        let erasures = effects.steps.iter().filter_map(|step| step.erasure.as_ref());
+        let redacted = erasures.flat_map(|erasure| &erasure.rewritten).map(|object| object.id());
+
+        let verified = written.chain(redacted).try_for_each(|id| shared.stored.verify_object(&id));
+        verified.map_err(|fault| shared.audit.report(fault))
+    }
+
+    /// The last entry in the state's database, with the revision and the history hash after it.
+    /// Unlike those of a view, they are verified. Blocks on the disk.
+    pub fn stored_history(&self) -> Result<(Option<LogId>, Revision, [u8; 32]), Fault> {
+        let mark = self.shared()?.stored.watermark()?;
+        Ok((mark.applied, mark.revision, mark.history))
+    }
+
+    /// Whether a snapshot would replace the stored history instead of continuing it. Blocks on the
+    /// disk.
+    pub fn is_contradicted_by(&self, file: &SnapshotFile) -> Result<bool, Fault> {
+        let (applied, revision, head) = self.stored_history()?;
+        if revision == Revision(0) || file.meta().last_log_id <= applied {
+            return Ok(false);
         }
-        self.health.fail(&Fault::corrupt(self.directory.display().to_string(), reason).in_state());
+
+        let place = file.path().display().to_string();
+        let source = File::open(file.path()).map_err(|e| Fault::io(&place, &e))?;
+        snapshot::format::contradicts(&place, source, (revision, head))
+    }
+
+    /// The last entry that this node knows to be committed.
+    pub fn committed(&self) -> Option<LogId> {
+        self.log.committed().max(self.views.load().applied)
     }
 
     /// The approximate size of the log entries after `index`, or of all entries for `None`.

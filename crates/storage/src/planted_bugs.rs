@@ -44,6 +44,8 @@ pub enum Planted {
     KeepTornTails,
     /// The Raft log opens although it has lost synced writes.
     IgnoreLostWrites,
+    /// An object in memory is not compared with its row.
+    TrustMemory,
     /// A node with a fixed ID takes part in Raft although its data directory is empty.
     TrustEmptyNode,
 }
@@ -68,6 +70,7 @@ impl Planted {
             Self::SkipChecksum => "skip-checksum",
             Self::KeepTornTails => "keep-torn-tails",
             Self::IgnoreLostWrites => "ignore-lost-writes",
+            Self::TrustMemory => "trust-memory",
             Self::TrustEmptyNode => "trust-empty-node",
         }
     }
@@ -78,9 +81,10 @@ impl Planted {
     }
 }
 
-/// Implements [`Planted::WrongObject`]. The audit entry stays correct, as after a memory fault.
+/// Implements [`Planted::WrongObject`]. As with a memory fault, the audit entry stays correct, and
+/// a repair does not repeat the fault.
 pub(crate) fn falsify(state: &mut State, changes: &[Delta]) {
-    if !has(Planted::WrongObject) {
+    if !has(Planted::WrongObject) || crate::repair::Part::State.repairs() > 0 {
         return;
     }
     for change in changes {

@@ -68,6 +68,7 @@ pub struct Views(Arc<Inner>);
 struct Inner {
     current: ArcSwap<View>,
     /// Recent views including the current one, oldest first, and at most one for each revision.
+    /// The lock also serialises publishing.
     kept: Mutex<VecDeque<Kept>>,
     progress: watch::Sender<Progress>,
     epoch: AtomicU64,
@@ -76,23 +77,20 @@ struct Inner {
     erasures: broadcast::Sender<Arc<Redactor>>,
 }
 
+type KeptViews<'a> = MutexGuard<'a, VecDeque<Kept>>;
+
 struct Kept {
     since: Instant,
     view: Arc<View>,
-    /// The cumulative size of the audit rows, which contain each changed object in full.
-    row_bytes: u64,
+    /// Roughly how many bytes had been written when it was published.
+    written_bytes: u64,
 }
 
 impl Kept {
-    /// Roughly how many bytes had been written when it was published.
-    fn written_bytes(&self) -> u64 {
-        self.row_bytes + self.view.index.written() * RECORD_BYTES
-    }
-
     /// Whether the view is too old to keep, or holds too much memory that `newest` does not share.
     fn is_expired(&self, newest: &Self) -> bool {
         self.since.elapsed() > VIEWS_KEPT_FOR
-            || newest.written_bytes().saturating_sub(self.written_bytes()) > UNSHARED_BYTES_MAX
+            || newest.written_bytes.saturating_sub(self.written_bytes) > UNSHARED_BYTES_MAX
     }
 }
 
@@ -104,7 +102,7 @@ impl Views {
             kept: Mutex::new(VecDeque::from([Kept {
                 since: Instant::now(),
                 view: first.clone(),
-                row_bytes: 0,
+                written_bytes: 0,
             }])),
             current: ArcSwap::new(first),
             progress: watch::Sender::new(progress),
@@ -170,18 +168,31 @@ impl Views {
     /// Publishes a view and discards all earlier ones, after a snapshot is installed or a user is
     /// erased.
     pub(crate) fn publish_and_invalidate(&self, view: View) {
-        self.put(view, 0, true);
+        self.put(self.kept(), view, 0, true);
     }
 
     /// Publishes a view. `row_bytes` is the size of the audit rows since the previous one.
     pub(crate) fn publish(&self, view: View, row_bytes: u64) {
-        self.put(view, row_bytes, false);
+        self.put(self.kept(), view, row_bytes, false);
     }
 
-    fn put(&self, view: View, row_bytes: u64, invalidates: bool) {
+    /// Publishes a view whose index was built again, if it is of the current view's entry. The
+    /// views of later entries have that index anyway.
+    pub(crate) fn publish_index(&self, view: View) {
+        let users: usize = view.state.orgs.values().map(|org| org.users.len()).sum();
+        let index_bytes = view.index.subject_bytes() as u64 + users as u64 * RECORD_BYTES;
+
+        let kept = self.kept();
+        if self.load().applied == view.applied {
+            self.put(kept, view, index_bytes, false);
+        }
+    }
+
+    /// `new_bytes` is the memory that the view adds, apart from the records of its changes.
+    fn put(&self, mut kept: KeptViews<'_>, view: View, new_bytes: u64, invalidates: bool) {
         let progress = (view.applied_index(), view.revision);
         let view = Arc::new(view);
-        self.keep(&view, row_bytes, invalidates);
+        Self::keep(&mut kept, &view, new_bytes, invalidates);
 
         // The view is stored first, so that a reader who sees the new epoch or progress finds it.
         self.0.current.store(view);
@@ -192,16 +203,18 @@ impl Views {
     }
 
     /// Adds a view to the kept ones, and evicts those that are invalid or beyond the limits.
-    fn keep(&self, view: &Arc<View>, row_bytes: u64, invalidates: bool) {
-        let mut kept = self.kept();
-        let row_bytes = row_bytes + kept.back().map_or(0, |last| last.row_bytes);
+    fn keep(kept: &mut VecDeque<Kept>, view: &Arc<View>, new_bytes: u64, invalidates: bool) {
+        let written_bytes = kept.back().map_or(0, |last| {
+            let records = view.index.written().saturating_sub(last.view.index.written());
+            last.written_bytes + records * RECORD_BYTES + new_bytes
+        });
 
         // Revisions should only increase. If one does not, the later views are not of this log.
         if invalidates || kept.back().is_some_and(|last| last.view.revision > view.revision) {
             kept.clear();
         }
 
-        let newest = Kept { since: Instant::now(), view: Arc::clone(view), row_bytes };
+        let newest = Kept { since: Instant::now(), view: Arc::clone(view), written_bytes };
         while kept.len() >= VIEWS_KEPT_MAX
             || kept.front().is_some_and(|oldest| oldest.is_expired(&newest))
         {
@@ -215,7 +228,7 @@ impl Views {
         kept.push_back(newest);
     }
 
-    fn kept(&self) -> MutexGuard<'_, VecDeque<Kept>> {
+    fn kept(&self) -> KeptViews<'_> {
         self.0.kept.lock()
     }
 }

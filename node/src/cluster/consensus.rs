@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use bailiwick_pdp::task::BackgroundPool;
 use bailiwick_rpc::api::NodeStatus;
-use bailiwick_rpc::peer::{PeerClient, PeerFault, PeerFaultCode};
+use bailiwick_rpc::peer::{PeerClient, PeerFault, PeerFaultCode, ReadIndex};
 use bailiwick_storage::{LogStore, PeerNode, Planted, StateMachine, Storage, TypeConfig, Views};
 use bytes::Bytes;
 use futures::FutureExt;
@@ -16,6 +16,7 @@ use openraft::async_runtime::WatchReceiver;
 use openraft::metrics::RaftMetrics;
 use tokio::time::timeout;
 
+use super::divergence::Dispute;
 use super::network::Network;
 use super::peers::{PeerError, Peers, Purpose};
 use super::planner::Planner;
@@ -41,6 +42,7 @@ pub struct Consensus {
     pub peers: Peers,
     pub(super) views: Views,
     pub(super) planner: Planner,
+    pub(super) dispute: Dispute,
     leader_changes: Arc<AtomicU64>,
 }
 
@@ -55,17 +57,24 @@ impl Consensus {
         pool: BackgroundPool,
     ) -> Result<(Self, BoxFuture<'static, ()>), BoxError> {
         let views = machine.views();
-        let network = Network::new(peers.clone(), storage.clone());
+        let dispute = Dispute::default();
+        let network = Network::new(peers.clone(), storage.clone(), dispute.clone());
 
         // Raft recovers here: it replays the entries that the log marks as committed, and that the
         // state on disk lacks. Later entries are applied once a leader has committed them.
         let raft = Raft::new(config.node, raft_config(config)?, network, log, machine).await?;
 
-        let raft_log = RaftLog { raft: raft.clone(), views: views.clone() };
+        let raft_log = RaftLog {
+            raft: raft.clone(),
+            views: views.clone(),
+            storage: storage.clone(),
+            dispute: dispute.clone(),
+        };
         let (planner, planning) = Planner::start(raft_log, pool)?;
 
         let leader_changes = Arc::default();
-        let consensus = Self { id: config.node, raft, peers, views, planner, leader_changes };
+        let consensus =
+            Self { id: config.node, raft, peers, views, planner, dispute, leader_changes };
         Ok((consensus, planning.boxed()))
     }
 
@@ -140,7 +149,7 @@ impl Consensus {
     }
 
     /// The log index that must be applied to see every change acknowledged before this call.
-    pub async fn read_index(&self) -> Result<u64, PeerError> {
+    pub async fn read_index(&self) -> Result<ReadIndex, PeerError> {
         if self.is_leader() {
             return self.read_index_as_leader().await;
         }
@@ -152,17 +161,21 @@ impl Consensus {
             READ_INDEX_WAIT,
             |client, ctx| async move { client.read_index(ctx).await },
         );
-        call.await?.map(|reply| reply.log_index).map_err(PeerError::Fault)
+        call.await?.map_err(PeerError::Fault)
     }
 
     /// Returns a read index after confirming this node's leadership with a round of heartbeats.
-    pub async fn read_index_as_leader(&self) -> Result<u64, PeerError> {
+    pub async fn read_index_as_leader(&self) -> Result<ReadIndex, PeerError> {
         if Planted::SkipReadQuorum.is_active() && self.is_leader() {
-            return Ok(self.views.load().applied_index().unwrap_or(0));
+            let log_index = self.views.load().applied_index().unwrap_or(0);
+            return Ok(ReadIndex { log_index, term: 0 });
         }
 
         match timeout(READ_INDEX_WAIT, self.raft.get_read_log_id(ReadPolicy::ReadIndex)).await {
-            Ok(Ok((read, _applied))) => Ok(read.log_id().index),
+            Ok(Ok((read, _applied))) => {
+                let entry = read.log_id();
+                Ok(ReadIndex { log_index: entry.index, term: entry.leader_id.term })
+            }
             Ok(Err(error)) => Err(no_leader(&error.to_string())),
             Err(_) => Err(PeerError::Timeout),
         }

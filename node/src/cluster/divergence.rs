@@ -1,55 +1,53 @@
-//! Detects state divergence by comparing with the other nodes once a minute. Nodes that apply the
-//! same log have the same history and the same objects. A node that differs from a majority has a
-//! corrupt state (from a memory, disk or software fault), so it stops serving requests.
+//! Finds out whether this node's history is that of the cluster.
 //!
-//! The history is a hash over all changes so far and is stored for each revision, so comparing it
-//! costs one message per node. It misses a wrong object until that object changes, so nodes with
-//! equal histories also hash and compare their objects.
+//! Each node verifies its memory against its own disk (`scrub`), so the histories that are compared
+//! here are the stored ones, and nothing shows which of two is wrong. A comparison therefore never
+//! changes data:
+//!
+//! | The other voters | This node |
+//! |---|---|
+//! | Form a quorum with it | Continues |
+//! | Form a quorum on another history, and are at least two | Exits, and does not start again |
+//! | Differ in any other way | Is in a *dispute*, until a quorum agrees with it |
+//!
+//! A node in a dispute serves nothing, proposes nothing and sends no snapshot. It still replicates
+//! its log, because a lagging voter must catch up before it can settle the dispute.
+//!
+//! A node also exits if a leader's log lacks an entry that it has committed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
-use bailiwick_pdp::task::ticker;
 use bailiwick_policy::ids::Revision;
-use bailiwick_storage::{
-    AuditPage, AuditReader, Order, Storage, View, Views, objects_hash, repair,
-};
-use bytes::Bytes;
+use bailiwick_storage::{AuditReader, LogId, Storage, Vote};
 use futures::future::join_all;
 use serde::{Deserialize, Serialize};
+use tokio::sync::SetOnce;
 use tokio::task::spawn_blocking;
-use tokio::time::{Instant, timeout};
-use tracing::{error, warn};
+use tokio::time::{sleep, timeout};
+use tracing::warn;
 
 use super::consensus::Consensus;
-use super::membership::Membership;
 use super::peers::Purpose;
-use super::{build, wire};
+use super::wire;
 
 /// The topic of a [`Checkpoint`] between nodes.
 pub const TOPIC: &str = "history";
-/// The topic of a [`ContentRequest`] between nodes.
-pub const CONTENT_TOPIC: &str = "content";
 
 /// How often histories are compared.
 const COMPARE_INTERVAL: Duration = Duration::from_secs(60);
-/// How soon a comparison is repeated if too few nodes replied to outvote one.
+/// How soon a comparison is repeated if no quorum has agreed.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
-/// How often a node checks whether a comparison is due, and whether it must step down.
-const POLL_INTERVAL: Duration = Duration::from_secs(1);
-/// How long a lagging node waits to apply the requested entry.
+/// How long a lagging node waits to store the requested entry.
 const CATCH_UP_WAIT: Duration = Duration::from_secs(2);
 /// How long a peer has to reply.
 const REPLY_WAIT: Duration = Duration::from_secs(3);
-/// How long a peer has to reply if it must hash its objects first.
-const HASH_WAIT: Duration = Duration::from_secs(30);
-/// After hashing its objects, a node waits at least this many times as long before it compares
-/// them again, so that a large state does not keep it busy.
-const HASH_PAUSE_FACTOR: u32 = 200;
-/// How many revisions a node undoes in order to hash its objects for a lagging peer.
-const REVISIONS_UNDONE_MAX: u64 = 256;
+
+/// The alarm of a difference that no quorum has settled. While it lasts, the node serves nothing.
+/// Nor does it send a snapshot, because the receiver would then side with it.
+pub type Dispute = Arc<ArcSwapOption<String>>;
 
 /// A node's history at an applied log entry.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -60,23 +58,8 @@ pub struct Checkpoint {
     head: [u8; 32],
 }
 
-impl Checkpoint {
-    fn of(view: &View) -> Self {
-        let index = view.applied_index().unwrap_or(0);
-        Self { index, revision: view.revision, head: view.state.history }
-    }
-}
-
-/// Asks for the hash of a peer's objects at a checkpoint.
-#[derive(Serialize, Deserialize)]
-pub struct ContentRequest {
-    checkpoint: Checkpoint,
-    /// The sender's build. Another build may encode the same objects differently.
-    build: String,
-}
-
-/// A peer's history, or the hash of its objects, at the entry of a [`Checkpoint`].
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+/// A peer's history at the entry of a [`Checkpoint`].
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Digest {
     /// The requested revision, or the peer's own if it had a different one at that entry.
     revision: Revision,
@@ -87,89 +70,59 @@ pub struct Digest {
 /// The result of a comparison.
 #[derive(Clone, PartialEq, Eq, Debug)]
 enum Verdict {
-    /// A majority of the voters agrees with this node, and no node differs.
-    Same,
-    /// No node differs, but too few replied.
+    /// A quorum has this node's history.
+    Confirmed,
+    /// No voter differs, but too few replied.
     Inconclusive,
-    /// These nodes differ, and this one is not outvoted.
-    Differ(Vec<u64>),
-    /// A majority of the voters agrees on another hash.
-    Outvoted,
+    /// These voters differ, and neither side has a quorum.
+    Disputed(Vec<u64>),
+    /// These voters are a quorum, and agree on another history.
+    Contradicted(Vec<u64>),
 }
 
-/// Detects whether this node's state has diverged from the other nodes'.
+/// Compares this node's history with the other nodes'.
 pub struct Divergence {
     consensus: Consensus,
-    views: Views,
     audit: AuditReader,
-    membership: Arc<Membership>,
     storage: Arc<Storage>,
-    /// Why this node serves nothing, if a majority has another state.
-    corruption: ArcSwapOption<String>,
-    /// Whose state differs from this node's, if too few nodes replied to tell which is wrong.
-    disagreement: ArcSwapOption<String>,
+    /// Why this node serves nothing and must exit.
+    failure: SetOnce<Arc<String>>,
 }
 
 impl Divergence {
-    /// Starts with the verdict that the data directory has recorded.
-    pub fn new(
-        consensus: Consensus,
-        views: Views,
-        audit: AuditReader,
-        membership: Arc<Membership>,
-        storage: Arc<Storage>,
-    ) -> Self {
-        let corruption = consensus.peers.registry().divergence().as_deref().map(alarm).into();
-        Self {
-            consensus,
-            views,
-            audit,
-            membership,
-            storage,
-            corruption,
-            disagreement: ArcSwapOption::empty(),
-        }
+    pub fn new(consensus: Consensus, audit: AuditReader, storage: Arc<Storage>) -> Self {
+        Self { consensus, audit, storage, failure: SetOnce::new() }
     }
 
-    /// Why this node's state must not be used, if a majority has another state.
+    /// Why this node's state must not be used.
     pub fn corruption(&self) -> Option<Arc<String>> {
-        self.corruption.load_full()
+        self.failure.get().cloned().or_else(|| self.consensus.dispute.load_full())
     }
 
-    pub fn alarms(&self) -> impl Iterator<Item = String> {
-        [self.corruption(), self.disagreement.load_full()]
-            .into_iter()
-            .flatten()
-            .map(|alarm| alarm.to_string())
+    /// Waits until this node must exit, and returns why.
+    pub async fn failed(&self) -> String {
+        self.failure.wait().await.to_string()
     }
 
-    /// Compares states periodically. Never returns.
+    pub fn alarms(&self) -> Option<String> {
+        self.consensus.dispute.load().as_deref().cloned()
+    }
+
+    /// Compares histories periodically. Never returns.
     pub async fn run(&self) {
-        let mut ticks = ticker(POLL_INTERVAL);
-        let mut next = Instant::now();
-        let mut next_hash = next;
         loop {
-            ticks.tick().await;
-            if self.corruption().is_some() {
-                // A leader with a wrong state would report wrong outcomes.
-                self.membership.step_down("the state has diverged").await;
-            }
-
-            if Instant::now() >= next && self.views.load().state.cluster.is_some() {
-                let is_conclusive = self.compare(&mut next_hash).await;
-                let interval = if is_conclusive { COMPARE_INTERVAL } else { RETRY_INTERVAL };
-                next = Instant::now() + interval;
-            }
+            let is_confirmed = self.compare().await == Some(Verdict::Confirmed);
+            sleep(if is_confirmed { COMPARE_INTERVAL } else { RETRY_INTERVAL }).await;
         }
     }
 
-    /// This node's history at a peer's checkpoint. Returns `None` if this node has not reached that
+    /// This node's history at a peer's checkpoint. Returns `None` if this node has not stored that
     /// entry or no longer has its history.
     pub async fn digest_at(&self, checkpoint: &Checkpoint) -> Option<Digest> {
-        self.catch_up_with(checkpoint).await?;
+        timeout(CATCH_UP_WAIT, self.storage.persisted_to(checkpoint.index)).await.ok()?.ok()?;
 
-        let own = Checkpoint::of(&self.views.load());
         // At the same entry, everything must match.
+        let own = self.checkpoint().await?;
         if own.index == checkpoint.index || own.revision <= checkpoint.revision {
             return Some(Digest { revision: own.revision, head: own.head });
         }
@@ -181,287 +134,199 @@ impl Divergence {
         Some(Digest { revision, head })
     }
 
-    /// The hash of this node's objects at a peer's checkpoint, if that is comparable.
-    pub async fn content_at(&self, request: &ContentRequest) -> Option<Digest> {
-        if request.build != build().long_version() {
-            return None;
-        }
-        self.catch_up_with(&request.checkpoint).await?;
+    /// Checks the entries that a leader's message names against the last committed one. Raft takes
+    /// all entries up to that one to match, and would continue this log with another.
+    pub async fn verify_leader(&self, vote: Vote, entries: &[LogId]) -> Result<(), String> {
+        let Some(committed) = self.storage.committed() else { return Ok(()) };
+        let Some(entry) = entries.iter().find(|entry| !fit_one_log(**entry, committed)) else {
+            return Ok(());
+        };
 
-        let revision = request.checkpoint.revision;
-        if self.views.load().revision.0.saturating_sub(revision.0) > REVISIONS_UNDONE_MAX {
-            return None;
+        // A deposed leader may have such entries, and Raft refuses it.
+        let own_vote = self.consensus.raft.with_raft_state(|state| *state.vote_ref()).await;
+        if vote.leader_id < own_vote.map_err(|fatal| fatal.to_string())?.leader_id {
+            return Ok(());
         }
 
-        let audit = self.audit.clone();
-        let head = spawn_blocking(move || hash_objects_at(&audit, revision)).await.ok()??;
-        Some(Digest { revision, head })
+        let reason = format!(
+            "node {} leads with the entry {entry}, so its log lacks the entry {committed}, which \
+             this node has committed: the other nodes have lost acknowledged changes, and this \
+             node may have the only copy. {}",
+            vote.leader_id.node_id,
+            remedy(self.consensus.id)
+        );
+        self.fail(reason.clone());
+        Err(reason)
     }
 
-    /// Waits briefly until this node has applied a checkpoint's entry.
-    async fn catch_up_with(&self, checkpoint: &Checkpoint) -> Option<()> {
-        let mut progress = self.views.subscribe();
-        let reached = progress.wait_for(|(applied, _)| *applied >= Some(checkpoint.index));
-        timeout(CATCH_UP_WAIT, reached).await.ok()?.ok().map(drop)
+    async fn checkpoint(&self) -> Option<Checkpoint> {
+        let storage = self.storage.clone();
+        let stored = spawn_blocking(move || storage.stored_history());
+        let (applied, revision, head) = stored.await.ok()?.ok()?;
+        Some(Checkpoint { index: applied?.index, revision, head })
     }
 
-    /// Runs one comparison, which includes the objects from `next_hash` on. Returns `false` if it
-    /// should be repeated soon, because too few voters replied to be able to outvote this node.
-    async fn compare(&self, next_hash: &mut Instant) -> bool {
-        let checkpoint = Checkpoint::of(&self.views.load());
-        let metrics = self.consensus.metrics();
-        let membership = metrics.membership_config.membership();
-        let voters: BTreeSet<u64> = membership.voter_ids().collect();
-
-        let others = membership.nodes().map(|(id, _)| *id).filter(|id| *id != self.consensus.id);
-        let histories = self.ask_all(others, TOPIC, &checkpoint, REPLY_WAIT).await;
+    /// Runs one comparison, and acts on it. Returns `None` if this node has no history yet.
+    async fn compare(&self) -> Option<Verdict> {
+        let id = self.consensus.id;
+        let checkpoint = self.checkpoint().await.filter(|own| own.revision > Revision(0))?;
         let own = Digest { revision: checkpoint.revision, head: checkpoint.head };
+        let voters: BTreeSet<u64> =
+            self.consensus.metrics().membership_config.membership().voter_ids().collect();
 
-        match evaluate((self.consensus.id, own), &voters, &histories) {
-            Verdict::Same if histories.is_empty() => self.clear_alarms().await,
-            Verdict::Same if Instant::now() >= *next_hash => {
-                let pause = self.compare_objects(&voters, histories.keys().copied()).await;
-                *next_hash = Instant::now() + pause;
-                if pause < COMPARE_INTERVAL {
-                    return false;
-                }
-            }
-            // An outvoted node stays outvoted while it is partitioned from the others.
-            Verdict::Same | Verdict::Inconclusive => {}
-            Verdict::Differ(nodes) => self.record_disagreement("histories", own, &nodes),
-            Verdict::Outvoted => self.record_outvoted("history", own).await,
-        }
+        let others = voters.iter().filter(|voter| **voter != id);
+        let replies = join_all(others.map(|voter| self.ask(*voter, &checkpoint))).await;
+        let verdict = evaluate((id, own), &voters, &replies.into_iter().flatten().collect());
 
-        can_outvote(&voters, &histories)
-    }
-
-    /// Compares the objects with those of peers that have the same history. Returns how long to
-    /// wait before doing so again.
-    async fn compare_objects(
-        &self,
-        voters: &BTreeSet<u64>,
-        peers: impl Iterator<Item = u64>,
-    ) -> Duration {
-        let view = self.views.load();
-        let checkpoint = Checkpoint::of(&view);
-        let request = ContentRequest { checkpoint, build: build().long_version() };
-        let hashing = spawn_blocking(move || {
-            let began = Instant::now();
-            (objects_hash(&view.state), began.elapsed())
-        });
-        let replies = self.ask_all(peers, CONTENT_TOPIC, &request, HASH_WAIT).await;
-        let Ok((head, hash_time)) = hashing.await else { return COMPARE_INTERVAL };
-
-        let own = Digest { revision: checkpoint.revision, head };
-        let mut pause = hash_time * HASH_PAUSE_FACTOR;
-        match evaluate((self.consensus.id, own), voters, &replies) {
-            Verdict::Same => {
-                self.clear_alarms().await;
-                pause = pause.max(COMPARE_INTERVAL);
-            }
+        match &verdict {
+            Verdict::Confirmed => self.consensus.dispute.store(None),
+            // A dispute is not settled by the other node becoming unreachable.
             Verdict::Inconclusive => {}
-            Verdict::Differ(nodes) => self.record_disagreement("content", own, &nodes),
-            // If a rebuild has not helped, the cause is not the disk.
-            Verdict::Outvoted if repair::was_outvoted() => {
-                self.record_outvoted("content", own).await;
-            }
-            Verdict::Outvoted => self.rebuild_state(own.revision).await,
+            Verdict::Disputed(nodes) => self.raise_dispute_alarm(own, nodes),
+            Verdict::Contradicted(nodes) => self.record_contradiction(own, nodes).await,
         }
-        pause
+        Some(verdict)
     }
 
-    /// Asks peers for a digest, and returns those that they provide.
-    async fn ask_all(
-        &self,
-        peers: impl Iterator<Item = u64>,
-        topic: &str,
-        request: &impl Serialize,
-        wait: Duration,
-    ) -> BTreeMap<u64, Digest> {
-        let Ok(request) = wire::encode(request) else { return BTreeMap::new() };
-        let replies = peers.map(|id| self.ask(id, topic, request.clone(), wait));
-        join_all(replies).await.into_iter().flatten().collect()
-    }
-
-    async fn ask(
-        &self,
-        id: u64,
-        topic: &str,
-        request: Bytes,
-        wait: Duration,
-    ) -> Option<(u64, Digest)> {
+    async fn ask(&self, id: u64, checkpoint: &Checkpoint) -> Option<(u64, Digest)> {
         let node = self.consensus.member(id)?;
+        let request = wire::encode(checkpoint).ok()?;
         let call = self.consensus.peers.call(
             (id, &node.peer),
             Purpose::History,
-            wait,
-            |client, ctx| async move { client.ask(ctx, topic.to_owned(), request).await },
+            REPLY_WAIT,
+            |client, ctx| async move { client.ask(ctx, TOPIC.to_owned(), request).await },
         );
         let reply = call.await.ok()?.ok()?;
         Some((id, wire::decode::<Option<Digest>>(&reply).ok()??))
     }
 
-    async fn clear_alarms(&self) {
-        self.set_corruption(None).await;
-        self.disagreement.store(None);
-    }
-
-    fn record_disagreement(&self, compared: &str, own: Digest, nodes: &[u64]) {
+    fn raise_dispute_alarm(&self, own: Digest, nodes: &[u64]) {
         let message = format!(
             "state divergence at revision {}: node {} and nodes {nodes:?} have different \
-             {compared}, and too few nodes are reachable to determine which is correct; start the \
-             other nodes",
+             histories, and no quorum has either, so this node serves nothing and sends no \
+             snapshot; start the other nodes. If the alarm stays, stop the wrong node, and restart \
+             the right one",
             own.revision, self.consensus.id
         );
-        warn!(head = hex::encode(own.head), "{message}");
-        self.disagreement.store(Some(Arc::new(message)));
+        if self.consensus.dispute.swap(Some(Arc::new(message.clone()))).is_none() {
+            warn!(head = hex::encode(own.head), "{message}");
+        }
     }
 
-    async fn record_outvoted(&self, compared: &str, own: Digest) {
+    /// The record keeps a restarted node from serving while its peers are unreachable.
+    async fn record_contradiction(&self, own: Digest, nodes: &[u64]) {
         let id = self.consensus.id;
-        let message = format!(
-            "at revision {} the {compared} of node {id} is not that of the other nodes: its state \
-             is wrong, and it answers nothing. Stop it, move its data directory aside, and \
-             run `bailiwick cluster replace {id}`",
-            own.revision
+        let reason = format!(
+            "state diverged: at revision {} the history of node {id} is not that of nodes \
+             {nodes:?}. {}",
+            own.revision,
+            remedy(id)
         );
-        error!(head = hex::encode(own.head), "{}", alarm(&message));
-        self.set_corruption(Some(message)).await;
-    }
-
-    /// Stops answering, and fails the storage, so that the node restarts and rebuilds its state.
-    async fn rebuild_state(&self, revision: Revision) {
-        let id = self.consensus.id;
-        let reason = alarm(&format!(
-            "at revision {revision} the content of node {id} is not that of the other nodes"
-        ));
-        self.corruption.store(Some(reason.clone()));
-
-        let storage = self.storage.clone();
-        drop(spawn_blocking(move || storage.distrust_state(&reason)).await);
-    }
-
-    /// Records why this node's state is corrupt, or that it is not.
-    ///
-    /// The verdict takes effect at once, and is then synced, so that a restart does not clear it. A
-    /// node that crashes in between starts with the previous verdict, until its next comparison.
-    async fn set_corruption(&self, reason: Option<String>) {
-        self.corruption.store(reason.as_deref().map(alarm));
 
         let peers = self.consensus.peers.clone();
-        let writing = spawn_blocking(move || peers.registry().set_divergence(reason.as_deref()));
+        let recorded = reason.clone();
+        let writing = spawn_blocking(move || peers.registry().set_divergence(Some(&recorded)));
         if let Ok(Err(fault)) = writing.await {
-            warn!(error = %fault, "cannot record whether the state has diverged");
+            warn!(error = %fault, "cannot record that the state has diverged");
         }
+        self.fail(reason);
+    }
+
+    /// Only the first reason is kept.
+    fn fail(&self, reason: String) {
+        drop(self.failure.set(Arc::new(reason)));
     }
 }
 
-/// The hash of the objects at a past revision. `None` if an erasure has rewritten them since.
-fn hash_objects_at(audit: &AuditReader, revision: Revision) -> Option<[u8; 32]> {
-    let state = audit.state_at(revision).ok()??;
-
-    let later =
-        AuditPage { from: Revision(revision.0 + 1), order: Order::Ascending, max: usize::MAX };
-    for row in audit.about(&[], later).ok()? {
-        if row.ok()?.changes.iter().any(|change| change.marks_erasure()) {
-            return None;
-        }
-    }
-    Some(objects_hash(&state))
+fn remedy(id: u64) -> String {
+    format!(
+        "Its data is unchanged: save it with `bailiwick-node backup create`. To continue with the \
+         other nodes' history, move the data directory aside and run `bailiwick cluster replace \
+         {id}`. To continue with this one, stop all nodes and restore that backup"
+    )
 }
 
-/// Compares this node's digest with the replies. Learners can differ, but only voters count
-/// towards a quorum.
+/// Whether two entries can be in one log, in which IDs increase with the index.
+fn fit_one_log(entry: LogId, other: LogId) -> bool {
+    entry.cmp(&other) == entry.index.cmp(&other.index)
+}
+
+/// Compares this node's digest with the replies of the other voters.
 fn evaluate(
     (own_id, own): (u64, Digest),
     voters: &BTreeSet<u64>,
     replies: &BTreeMap<u64, Digest>,
 ) -> Verdict {
     let quorum = voters.len() / 2 + 1;
+    let holders = |digest: &Digest| -> Vec<u64> {
+        replies.iter().filter(|(_, reply)| *reply == digest).map(|(id, _)| *id).collect()
+    };
 
-    let mut differing = Vec::new();
-    let mut votes: BTreeMap<Digest, usize> = BTreeMap::new();
-    for (id, digest) in replies.iter().filter(|(_, digest)| **digest != own) {
-        differing.push(*id);
-        if voters.contains(id) {
-            *votes.entry(*digest).or_default() += 1;
-        }
+    if holders(&own).len() + usize::from(voters.contains(&own_id)) >= quorum {
+        return Verdict::Confirmed;
     }
 
-    if votes.values().any(|count| *count >= quorum) {
-        return Verdict::Outvoted;
-    }
-    if !differing.is_empty() {
-        return Verdict::Differ(differing);
+    // A sole voter is a quorum, but one peer must not be able to stop its learners.
+    if let Some(nodes) = replies.values().map(holders).find(|nodes| nodes.len() >= quorum.max(2)) {
+        return Verdict::Contradicted(nodes);
     }
 
-    let agreeing = voters.iter().filter(|id| **id == own_id || replies.contains_key(id)).count();
-    if agreeing >= quorum { Verdict::Same } else { Verdict::Inconclusive }
-}
-
-/// Whether a majority of the voters has replied. A learner's reply decides nothing.
-fn can_outvote(voters: &BTreeSet<u64>, replies: &BTreeMap<u64, Digest>) -> bool {
-    replies.keys().filter(|id| voters.contains(id)).count() > voters.len() / 2
-}
-
-/// The alarm for a divergence, given the reason that the data directory records.
-fn alarm(reason: &str) -> Arc<String> {
-    Arc::new(format!("state diverged: {reason}"))
+    let differing: Vec<u64> =
+        replies.iter().filter(|(_, reply)| **reply != own).map(|(id, _)| *id).collect();
+    if differing.is_empty() { Verdict::Inconclusive } else { Verdict::Disputed(differing) }
 }
 
 #[cfg(test)]
 mod tests {
+    use bailiwick_storage::LeaderId;
+
+    use super::Verdict::*;
     use super::*;
 
-    fn at(revision: u64, head: u8) -> Digest {
-        Digest { revision: Revision(revision), head: [head; 32] }
-    }
+    const LEARNER: u64 = 9;
 
-    fn evaluate_replies(voters: u64, replies: &[(u64, Digest)]) -> Verdict {
-        evaluate((1, at(7, 1)), &(1..=voters).collect(), &replies.iter().copied().collect())
-    }
-
-    #[test]
-    fn a_node_that_differs_from_a_majority_is_outvoted() {
-        assert_eq!(evaluate_replies(3, &[(2, at(7, 1)), (3, at(7, 1))]), Verdict::Same);
-        assert_eq!(
-            evaluate_replies(3, &[(2, at(7, 2)), (3, at(7, 2))]),
-            Verdict::Outvoted,
-            "another history"
-        );
-        assert_eq!(
-            evaluate_replies(3, &[(2, at(6, 1)), (3, at(6, 1))]),
-            Verdict::Outvoted,
-            "this node has a change that the others haven't"
-        );
-        assert_eq!(
-            evaluate_replies(5, &[(2, at(7, 2)), (3, at(7, 2)), (4, at(7, 1))]),
-            Verdict::Differ(vec![2, 3]),
-            "two of five are not a majority"
-        );
+    /// The verdict of a node with the hash 1, given the hashes of the voters from node 2 on.
+    fn verdict(id: u64, voters: impl IntoIterator<Item = u64>, heads: &[u8]) -> Verdict {
+        let digest = |head| Digest { revision: Revision(7), head: [head; 32] };
+        let replies = (2..).zip(heads.iter().copied().map(digest)).collect();
+        evaluate((id, digest(1)), &voters.into_iter().collect(), &replies)
     }
 
     #[test]
-    fn a_learners_reply_does_not_make_a_comparison_conclusive() {
-        let voters = BTreeSet::from([1, 2, 3]);
-        assert!(can_outvote(&voters, &[(2, at(7, 1)), (3, at(7, 1))].into()));
-        assert!(!can_outvote(&voters, &[(2, at(7, 1)), (4, at(7, 1))].into()));
+    fn one_peer_stops_no_node() {
+        assert_eq!(verdict(1, 1..=1, &[]), Confirmed);
+        assert_eq!(verdict(LEARNER, [2], &[2]), Disputed(vec![2]));
+        assert_eq!(verdict(1, 1..=2, &[2]), Disputed(vec![2]));
+        assert_eq!(verdict(1, 1..=3, &[2]), Disputed(vec![2]));
+        assert_eq!(verdict(1, 1..=3, &[2, 1]), Confirmed);
+        assert_eq!(verdict(1, 1..=5, &[2, 1, 1]), Confirmed);
     }
 
     #[test]
-    fn no_node_is_outvoted_without_a_majority() {
-        assert_eq!(evaluate_replies(3, &[]), Verdict::Inconclusive);
-        assert_eq!(evaluate_replies(3, &[(2, at(7, 1))]), Verdict::Same, "two of three");
-        assert_eq!(evaluate_replies(3, &[(2, at(7, 2))]), Verdict::Differ(vec![2]), "one of three");
-        assert_eq!(
-            evaluate_replies(3, &[(2, at(7, 2)), (3, at(7, 3))]),
-            Verdict::Differ(vec![2, 3]),
-            "all three differ"
-        );
-        assert_eq!(
-            evaluate_replies(2, &[(2, at(7, 2)), (3, at(7, 2))]),
-            Verdict::Differ(vec![2, 3]),
-            "learners don't count"
-        );
+    fn only_a_quorum_with_one_history_contradicts_a_node() {
+        assert_eq!(verdict(1, 1..=3, &[2, 2]), Contradicted(vec![2, 3]));
+        assert_eq!(verdict(1, 1..=3, &[2, 3]), Disputed(vec![2, 3]));
+        assert_eq!(verdict(LEARNER, 2..=3, &[2, 2]), Contradicted(vec![2, 3]));
+        assert_eq!(verdict(1, 1..=5, &[2, 2, 1]), Disputed(vec![2, 3]));
+        assert_eq!(verdict(1, 1..=5, &[2, 2, 1, 2]), Contradicted(vec![2, 3, 5]));
+    }
+
+    #[test]
+    fn too_few_replies_settle_nothing() {
+        assert_eq!(verdict(1, 1..=3, &[]), Inconclusive);
+        assert_eq!(verdict(1, 1..=5, &[1]), Inconclusive);
+        assert_eq!(verdict(LEARNER, 2..=4, &[1]), Inconclusive);
+    }
+
+    #[test]
+    fn an_entry_conflicts_with_a_committed_one_unless_their_order_is_that_of_their_indexes() {
+        let at = |term, index| LogId { leader_id: LeaderId { term, node_id: 1 }, index };
+        for fitting in [at(2, 9), at(3, 9), at(3, 10), at(3, 11), at(4, 11)] {
+            assert!(fit_one_log(fitting, at(3, 10)), "{fitting}");
+        }
+        for conflicting in [at(4, 9), at(4, 10), at(2, 10), at(2, 11)] {
+            assert!(!fit_one_log(conflicting, at(3, 10)), "{conflicting}");
+        }
     }
 }

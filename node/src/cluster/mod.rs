@@ -35,6 +35,7 @@ mod raft_wire;
 mod replica;
 mod reviews;
 mod scheduler;
+mod scrub;
 mod snapshot_fetch;
 mod snapshots;
 mod status;
@@ -137,6 +138,9 @@ impl Cluster {
     ) -> Result<(Arc<Self>, Task), BoxError> {
         let Opened { log, machine, views, audit, storage } = opened;
         let storage = Arc::new(storage);
+        if let Some(reason) = registry.divergence() {
+            return Err(NeedsOperator(reason).into());
+        }
 
         let addresses = config
             .initial_members
@@ -155,13 +159,8 @@ impl Cluster {
             views.clone(),
             clock.clone(),
         ));
-        let divergence = Arc::new(Divergence::new(
-            consensus.clone(),
-            views.clone(),
-            audit.clone(),
-            membership.clone(),
-            storage.clone(),
-        ));
+        let divergence =
+            Arc::new(Divergence::new(consensus.clone(), audit.clone(), storage.clone()));
 
         let replica = Arc::new(Replica {
             consensus: consensus.clone(),
@@ -276,6 +275,7 @@ impl Cluster {
             }),
             self.task("disk space", async |cluster| cluster.disk_space.run().await),
             self.task("divergence", async |cluster| cluster.divergence.run().await),
+            self.task("scrub", async |cluster| scrub::run(&cluster.storage).await),
         ]
     }
 
@@ -297,6 +297,10 @@ impl Cluster {
             fault = health.failed() => {
                 error!(error = %fault, "storage failed: exiting");
                 fault.into()
+            }
+            reason = self.divergence.failed() => {
+                error!("this node's history is not that of the cluster: exiting");
+                NeedsOperator(reason).into()
             }
             reason = self.consensus.stopped() => {
                 error!(reason, "Raft has stopped: exiting");

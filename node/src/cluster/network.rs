@@ -15,8 +15,10 @@ use openraft::raft::{
     AppendEntriesRequest, AppendResult, SnapshotResponse, TransferLeaderRequest,
     TransferLeaderResponse, VoteRequest, VoteResponse,
 };
+use tracing::warn;
 
 use super::commits::piggyback;
+use super::divergence::Dispute;
 use super::peers::{PeerError, Peers, Purpose};
 use super::raft_wire::{self, Message, SnapshotHeader};
 
@@ -39,16 +41,17 @@ const CHUNK_BYTES: usize = 1024 * 1024;
 pub struct Network {
     peers: Peers,
     storage: Arc<Storage>,
+    dispute: Dispute,
 }
 
 impl Network {
-    pub fn new(peers: Peers, storage: Arc<Storage>) -> Self {
-        Self { peers, storage }
+    pub fn new(peers: Peers, storage: Arc<Storage>, dispute: Dispute) -> Self {
+        Self { peers, storage, dispute }
     }
 
     fn link(&self, target: u64, node: &PeerNode, appends: Purpose) -> Link {
-        let Self { peers, storage } = self.clone();
-        Link { peers, storage, target, addr: node.peer.clone(), appends }
+        let Self { peers, storage, dispute } = self.clone();
+        Link { peers, storage, dispute, target, addr: node.peer.clone(), appends }
     }
 }
 
@@ -72,6 +75,7 @@ impl RaftNetworkFactory<TypeConfig> for Network {
 pub struct Link {
     peers: Peers,
     storage: Arc<Storage>,
+    dispute: Dispute,
     target: u64,
     addr: String,
     /// Which connection carries this client's appends.
@@ -131,6 +135,8 @@ impl Link {
         vote: Vote,
         snapshot: Snapshot,
     ) -> Rpc<SnapshotResponse<TypeConfig>> {
+        self.wait_for_undisputed_history().await;
+
         let header = SnapshotHeader { vote, meta: snapshot.meta.clone() };
         let meta = header.encode().map_err(network_error)?;
         let file: SnapshotFile = snapshot.snapshot;
@@ -185,6 +191,15 @@ impl Link {
             // At the end of the file, the next iteration sends an empty chunk to poll for the
             // result of the installation.
             offset = reply.next_offset.min(len);
+        }
+    }
+
+    async fn wait_for_undisputed_history(&self) {
+        if self.dispute.load().is_some() {
+            warn!(node = self.target, "snapshot withheld, because this node's history is disputed");
+        }
+        while self.dispute.load().is_some() {
+            tokio::time::sleep(SNAPSHOT_RETRY_PAUSE).await;
         }
     }
 

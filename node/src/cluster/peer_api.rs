@@ -8,6 +8,7 @@ use std::time::Duration;
 use bailiwick_pdp::freshness::wall_clock;
 use bailiwick_policy::ids::CredentialId;
 use bailiwick_rpc::api::{NodeStatus, VersionRange};
+use bailiwick_rpc::cluster_id::ClusterId;
 use bailiwick_rpc::compatibility::PeerVersions;
 use bailiwick_rpc::discovery::{DISCOVERY_SERVICE, Discovery};
 use bailiwick_rpc::identity::PeerIdentity;
@@ -15,7 +16,7 @@ use bailiwick_rpc::limits::DEADLINE_MAX;
 use bailiwick_rpc::peer::*;
 use bailiwick_rpc::preface::{ClientHello, Refusal, RefusalCode};
 use bailiwick_rpc::server::{Connection, Handler};
-use bailiwick_storage::{Fault, FaultKind, Snapshot, TypeConfig, Vote};
+use bailiwick_storage::{Fault, FaultKind, Snapshot, SnapshotFile, Storage, TypeConfig, Vote};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use openraft::raft::{AppendError, TransferLeaderRequest};
@@ -77,6 +78,10 @@ impl Handler<PeerIdentity> for PeerApi {
 
     fn services(&self) -> &[&'static str] {
         &[PEER_SERVICE, DISCOVERY_SERVICE]
+    }
+
+    fn cluster_id(&self) -> Option<ClusterId> {
+        ClusterId::of(&self.cluster.views.load().state)
     }
 
     fn versions(&self) -> Option<PeerVersions> {
@@ -230,17 +235,17 @@ impl PeerConnection {
         self.cluster.membership.check_removal(self.from).map_or(Ok(()), Err)
     }
 
-    /// Sends a chunk of a backup to a member whose state is damaged.
+    /// Sends a chunk of the snapshot to a member whose state is damaged.
     async fn send_state(&self, request: &[u8]) -> Result<Bytes, PeerFault> {
         self.ensure_member()?;
-        if let Some(reason) = self.cluster.divergence.corruption() {
+        if let Some(reason) = self.cluster.consensus.dispute.load_full() {
             return Err(stopped(reason));
         }
 
         let owner: CredentialId = format!("peer-{}", self.from).parse().map_err(malformed)?;
         let request = wire::decode(request).map_err(malformed)?;
-        let reply = self.cluster.backups.read(&owner, &request).await.map_err(stopped)?;
-        wire::encode(&reply).map_err(malformed)
+        let reply = self.cluster.backups.read_snapshot(&owner, &request).await;
+        wire::encode(&reply.map_err(snapshot_fetch::refusal)?).map_err(malformed)
     }
 
     /// Handles a membership change that another node has forwarded.
@@ -272,6 +277,10 @@ impl Peer for PeerConnection {
     async fn append(self, _: Context, request: Bytes) -> Result<Bytes, PeerFault> {
         let request = raft_wire::decode_append(&request).map_err(malformed)?;
         self.validate_sender(&request.vote)?;
+
+        let entries = request.entries.iter().map(|entry| entry.log_id);
+        let named = Vec::from_iter(entries.chain(request.prev_log_id).chain(request.leader_commit));
+        self.cluster.divergence.verify_leader(request.vote, &named).await.map_err(stopped)?;
 
         let reply =
             appends::receive(&self.cluster.consensus.raft, request).await.map_err(stopped)?;
@@ -307,8 +316,13 @@ impl Peer for PeerConnection {
         let SnapshotHeader { vote, meta } = Message::decode(&chunk.meta).map_err(malformed)?;
         self.validate_sender(&vote)?;
 
+        let named = meta.last_log_id.as_slice();
+        self.cluster.divergence.verify_leader(vote, named).await.map_err(stopped)?;
+
         let raft = self.cluster.consensus.raft.clone();
+        let storage = self.cluster.storage.clone();
         let install = move |snapshot| async move {
+            let snapshot = refuse_other_history(storage, snapshot).await?;
             let installed = raft.install_full_snapshot(vote, Snapshot { meta, snapshot }).await;
             let reply = installed.map_err(|fatal| Fault::new(FaultKind::Stopped, "raft", fatal))?;
             reply.encode().map_err(|error| Fault::new(FaultKind::Misuse, "raft", error))
@@ -350,11 +364,10 @@ impl Peer for PeerConnection {
     async fn read_index(self, _: Context) -> Result<ReadIndex, PeerFault> {
         self.ensure_member()?;
         let consensus = &self.cluster.consensus;
-        let log_index = consensus.read_index_as_leader().await.map_err(|error| PeerFault {
+        consensus.read_index_as_leader().await.map_err(|error| PeerFault {
             leader: consensus.metrics().current_leader,
             ..PeerFault::new(PeerFaultCode::NOT_LEADER, error.to_string())
-        })?;
-        Ok(ReadIndex { log_index, term: consensus.metrics().current_term })
+        })
     }
 
     async fn node_status(self, _: Context, hashes: bool) -> Bytes {
@@ -404,11 +417,6 @@ impl Peer for PeerConnection {
             clock::TOPIC => wire::encode(&wall_clock()).map_err(malformed),
             disk_space::TOPIC => wire::encode(&self.cluster.disk_space.local()).map_err(malformed),
             snapshot_fetch::TOPIC => self.send_state(&request).await,
-            divergence::CONTENT_TOPIC => {
-                self.ensure_member()?;
-                let request = wire::decode(&request).map_err(malformed)?;
-                wire::encode(&self.cluster.divergence.content_at(&request).await).map_err(malformed)
-            }
             divergence::TOPIC => {
                 let checkpoint = wire::decode(&request).map_err(malformed)?;
                 wire::encode(&self.cluster.divergence.digest_at(&checkpoint).await)
@@ -423,6 +431,21 @@ impl Peer for PeerConnection {
             }
         }
     }
+}
+
+/// Returns a snapshot, unless installing it would delete changes that this node has committed.
+async fn refuse_other_history(
+    storage: Arc<Storage>,
+    snapshot: SnapshotFile,
+) -> Result<SnapshotFile, Fault> {
+    let checking = tokio::task::spawn_blocking(move || {
+        if !storage.is_contradicted_by(&snapshot)? {
+            return Ok(snapshot);
+        }
+        let cause = "it does not continue this node's history, so one of the two has diverged";
+        Err(Fault::corrupt("the leader's snapshot", cause))
+    });
+    checking.await.map_err(|error| Fault::new(FaultKind::Stopped, "snapshot", error))?
 }
 
 fn malformed(error: impl ToString) -> PeerFault {

@@ -11,7 +11,7 @@ use bailiwick_policy::plan::ClusterEvent;
 use bailiwick_policy::state::State;
 use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::ApiError;
-use bailiwick_storage::{Payload, Reply, Views};
+use bailiwick_storage::{Payload, Reply, Storage, Views};
 use futures::future::BoxFuture;
 use futures::{FutureExt, StreamExt};
 use openraft::errors::{ClientWriteError, Fatal};
@@ -19,6 +19,7 @@ use openraft::raft::WriteOption;
 use tokio::time::Instant;
 
 use super::consensus::{Consensus, Raft};
+use super::divergence::Dispute;
 use super::planner::{Appended, Log, Request, Unanswered};
 use super::versions::raise::Unwritable;
 
@@ -157,6 +158,8 @@ pub fn new_request_id(at: Tick) -> RequestId {
 pub(super) struct RaftLog {
     pub(super) raft: Raft,
     pub(super) views: Views,
+    pub(super) storage: Arc<Storage>,
+    pub(super) dispute: Dispute,
 }
 
 impl Log for RaftLog {
@@ -165,6 +168,12 @@ impl Log for RaftLog {
     }
 
     async fn append(&self, payload: Payload) -> BoxFuture<'static, Appended> {
+        // Nothing is derived from a state that is in doubt, not even a tick or a scheduled change.
+        // The planner has a thread of its own, which may block.
+        if self.dispute.load().is_some() || self.storage.verify_planned(&payload).is_err() {
+            return std::future::ready(Appended::Refused).boxed();
+        }
+
         let results = self.raft.client_write_many([payload], WriteOption::default()).await;
         async move {
             let written = match results {

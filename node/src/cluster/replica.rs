@@ -121,9 +121,9 @@ impl StateSource for Replica {
     fn read_barrier(&self) -> BoxFuture<'_, Option<ReadView>> {
         Box::pin(async move {
             let start = Timestamp::now();
-            let index = self.consensus.read_index().await;
-            self.membership.observe_read_index(&index);
-            let index = index.ok()?;
+            let read = self.consensus.read_index().await;
+            self.membership.observe_read_index(&read);
+            let read = read.ok()?;
             let round_trip = start.elapsed();
 
             if !self.is_confirmed() {
@@ -136,7 +136,11 @@ impl StateSource for Replica {
             // Once the read index is applied, the view has every change acknowledged before
             // `start`. Staleness therefore counts from `start`, however long this wait takes.
             let mut progress = self.views.subscribe();
-            progress.wait_for(|(applied, _)| *applied >= Some(index)).await.ok()?;
+            progress.wait_for(|(applied, _)| *applied >= Some(read.log_index)).await.ok()?;
+
+            // An entry of an earlier term at that index is not the leader's.
+            self.views.load().applied.filter(|applied| applied.leader_id.term >= read.term)?;
+
             let start = if Planted::LateFreshness.is_active() { Timestamp::now() } else { start };
             self.freshness.record(start, round_trip);
             Some(ReadView { view: self.view(), staleness: start.elapsed_max() })

@@ -1,19 +1,10 @@
-//! Backups and restorations of real clusters, a cluster that goes on from a single node, and a node
-//! whose state is wrong.
+//! Backups and restorations of real clusters, and a cluster that goes on from a single node.
 
 use std::path::Path;
-use std::time::Duration;
 
-use bailiwick_policy::command::{Actor, Envelope};
-use bailiwick_policy::ids::{Revision, Tick};
-use bailiwick_rpc::api::{
-    ApiError, At, MemberChange, MemberChangeRequest, NodeStatus, Receipt, WatchRequest,
-};
-use bailiwick_storage::{
-    Entry, EntryPayload, IdentityExpectation, LeaderId, LogId, Opened, Storage, TypeConfig, offline,
-};
+use bailiwick_policy::ids::Revision;
+use bailiwick_rpc::api::{ApiError, At, MemberChange, MemberChangeRequest, Receipt, WatchRequest};
 use bailiwick_tests::harness::*;
-use openraft::storage::{RaftLogStorageExt, RaftStateMachine};
 
 use crate::support::settings;
 
@@ -315,186 +306,6 @@ async fn one_node_that_is_left_is_made_a_cluster_again() {
     cluster.equal().await;
 }
 
-/// Makes the state of a stopped node wrong, as after a miscalculation: at the index of the other
-/// nodes' last entry it applies another command.
-async fn go_wrong(data: &Path, node: u64, leader: &NodeStatus) {
-    let expected = IdentityExpectation { cluster: cluster::NAME.to_owned(), node };
-    let Opened { mut log, mut machine, storage, views, audit } =
-        Storage::open(data, &expected).expect("a stopped node's data");
-    let leader_id = LeaderId { term: leader.term, node_id: leader.id };
-    let envelope = Envelope {
-        request_id: new_id(),
-        actor: Actor::Credential(code("operator-1")),
-        proposed_at: Tick(views.load().state.tick.0),
-        reads: Vec::new(),
-        reason: None,
-        job: None,
-        command: seed::allocate(ORG, &["s1"], Some("Admin")),
-    };
-    let payload = offline::payload_for(&views.load().state, &envelope).expect("a payload");
-    let entry = Entry {
-        log_id: LogId { leader_id, index: leader.applied },
-        payload: EntryPayload::Normal(payload),
-    };
-    RaftLogStorageExt::<TypeConfig>::blocking_append(&mut log, [entry.clone()])
-        .await
-        .expect("appended");
-    RaftStateMachine::<TypeConfig>::apply(&mut machine, futures::stream::iter([Ok((entry, None))]))
-        .await
-        .expect("applied");
-    storage.close();
-    drop((log, machine, storage, views, audit));
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_diverged_node_answers_nothing_and_raises_an_alarm() {
-    let progress = Progress::begin();
-    progress.phase("establish");
-    let cluster = Cluster::start(settings()).await;
-    seed::retailer(&cluster.node(1).caller, ORG, 4).await;
-    cluster.equal().await;
-    let leader = cluster.leader().await;
-    let wrong = cluster.others(leader)[0].id;
-
-    progress.phase(&format!(
-        "while node {wrong} is down, a change is made; it applies another under the same entry"
-    ));
-    cluster.stop(wrong);
-    cluster.node(leader).caller.change(&seed::allocate(ORG, &["s1"], Some("Instore"))).await;
-    let status = cluster.node(leader).caller.status(false).await.expect("the leader's status");
-    go_wrong(&cluster.data(wrong), wrong, &status).await;
-
-    progress.phase("it finds out, answers nothing, and everybody can see why");
-    cluster.start_node(wrong).await;
-    wait_for_divergence_alarm(&cluster, leader, wrong).await;
-    diverged_node_answers_nothing(&cluster, leader, wrong, status.revision).await;
-
-    progress.phase("it still knows when it starts again, and only one other is there");
-    divergence_survives_a_restart(&cluster, leader, wrong).await;
-
-    progress.phase("it doesn't lead, whoever else goes");
-    diverged_node_does_not_lead(&cluster, leader, wrong).await;
-
-    progress.phase("its state can become neither a backup nor a new cluster");
-    diverged_state_cannot_be_reused(&cluster, wrong);
-}
-
-async fn wait_for_divergence_alarm(cluster: &Cluster, leader: u64, wrong: u64) {
-    until("an alarm", Duration::from_secs(70), async || {
-        let seen = cluster
-            .node(leader)
-            .caller
-            .cluster_status(false)
-            .await
-            .map_err(|why| why.to_string())?;
-        let alarms: Vec<String> = seen
-            .nodes
-            .into_iter()
-            .filter(|node| node.id == wrong)
-            .flat_map(|node| node.alarms)
-            .collect();
-        let has_alarm = alarms.iter().any(|alarm| {
-            alarm.starts_with("state diverged: ")
-                && alarm.contains(&format!("cluster replace {wrong}"))
-        });
-        if has_alarm { Ok(()) } else { Err(format!("{alarms:?}")) }
-    })
-    .await;
-}
-
-async fn reason_at(cluster: &Cluster, node: u64, at: At) -> String {
-    cluster
-        .node(node)
-        .caller
-        .check(check_of(ORG, "till:s1/t1", "GET", "/v2/tasks", at))
-        .await
-        .expect("an answer")
-        .reason
-}
-
-async fn diverged_node_answers_nothing(
-    cluster: &Cluster,
-    leader: u64,
-    wrong: u64,
-    revision: Revision,
-) {
-    for at in [At::Local, At::Linearizable, At::AtExactly(revision), At::MaxStaleness(5_000)] {
-        assert_eq!(reason_at(cluster, wrong, at.clone()).await, "state_unavailable", "{at:?}");
-        assert_eq!(reason_at(cluster, leader, at).await, "permit_group");
-    }
-
-    let refused = cluster
-        .node(wrong)
-        .caller
-        .submit(caller::request(new_id(), &seed::default(ORG, None)))
-        .await
-        .expect_err("no answer");
-    assert_eq!(refused.code(), Some(ApiError::UNAVAILABLE), "{refused}");
-}
-
-async fn divergence_survives_a_restart(cluster: &Cluster, leader: u64, wrong: u64) {
-    let third = cluster
-        .others(leader)
-        .iter()
-        .map(|node| node.id)
-        .find(|id| *id != wrong)
-        .expect("three nodes");
-    cluster.stop(third);
-    cluster.stop(wrong);
-    cluster.start_node(wrong).await;
-
-    until("it hears the leader", BOUND, async || {
-        let status =
-            cluster.node(wrong).caller.status(false).await.map_err(|why| why.to_string())?;
-        assert_eq!(reason_at(cluster, wrong, At::Local).await, "state_unavailable");
-        if status.staleness_ms.is_some_and(|ms| ms < 1_000) {
-            Ok(())
-        } else {
-            Err(format!("{:?} ms", status.staleness_ms))
-        }
-    })
-    .await;
-    assert_eq!(reason_at(cluster, wrong, At::Local).await, "state_unavailable");
-
-    cluster.start_node(third).await;
-}
-
-async fn diverged_node_does_not_lead(cluster: &Cluster, leader: u64, wrong: u64) {
-    cluster.stop(leader);
-    until("another leads", BOUND, async || {
-        let others = cluster.others(leader);
-        let third = others.iter().find(|node| node.id != wrong).expect("three nodes");
-        let request = caller::request(new_id(), &seed::allocate(ORG, &["s2"], Some("Instore")));
-        third.caller.submit(request).await.map(drop).map_err(|why| why.to_string())?;
-        let status = third.caller.status(false).await.map_err(|why| why.to_string())?;
-        if status.leader == Some(third.id) {
-            Ok(())
-        } else {
-            Err(format!("node {:?} leads", status.leader))
-        }
-    })
-    .await;
-}
-
-fn diverged_state_cannot_be_reused(cluster: &Cluster, wrong: u64) {
-    cluster.stop(wrong);
-    let data = text(&cluster.data(wrong));
-    let config = text(&cluster.config(wrong));
-    for command in [
-        ["backup", "create", "wrong.backup", "--data", &data].as_slice(),
-        &["force-new-cluster", "--config", &config, "--confirm", "tests"],
-    ] {
-        let ran = cluster.node_cli().run(command);
-        assert!(
-            ran.code == 1
-                && ran
-                    .stderr
-                    .contains("has diverged from the cluster's: use another surviving node"),
-            "{ran:?}"
-        );
-    }
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_left_over_from_before_keeps_no_new_one_out_for_good() {
     let progress = Progress::begin();
@@ -515,20 +326,12 @@ async fn a_node_left_over_from_before_keeps_no_new_one_out_for_good() {
         .expect(0, &["backup", "restore", &file, "--config", &text(&cluster.config(1))]);
     cluster.node(1).process.start();
     cluster.node(2).process.start();
-    until("node 2 ended", BOUND, async || {
-        cluster.node(2).process.ended().map(drop).ok_or("it runs".to_owned())
-    })
-    .await;
-    let log = cluster.node(2).process.log_text();
-    assert!(log.contains("If a backup was restored, stop the old nodes first"), "{log}");
+    cluster.node(2).process.wait_for_log("If a backup was restored, stop the old nodes").await;
 
     progress.phase("once that one is gone, all nodes are one cluster");
     cluster.node(3).process.kill();
     std::fs::remove_dir_all(cluster.data(3)).expect("removed");
-    cluster.node(2).process.kill();
-    for id in [2, 3] {
-        cluster.start_node(id).await;
-    }
+    cluster.start_node(3).await;
     cluster.fresh().await;
     cluster.equal().await;
 }

@@ -14,6 +14,7 @@ use bailiwick_storage::Planted;
 use super::clock::Clock;
 use super::ended::ended;
 use super::slow_sync::SlowSync;
+use super::wait::{BOUND, until};
 
 /// The number of log lines that are printed when a test fails.
 const TAIL_LINES: usize = 40;
@@ -235,6 +236,12 @@ impl NodeProcess {
             std::io::Read::read_to_string(&mut file, &mut text).expect("a log that can be read");
         }
         text
+    }
+
+    /// Waits until the log contains a text.
+    pub async fn wait_for_log(&self, text: &str) {
+        let is_logged = async || self.log_text().contains(text).then_some(()).ok_or(self.tail());
+        until(text, BOUND, is_logged).await;
     }
 }
 

@@ -27,10 +27,12 @@ use sha2::{Digest, Sha256};
 use crate::chain::{ChainVerdict, Verifier};
 use crate::codec::strict;
 use crate::content::content_hash;
+use crate::engine::Space;
 use crate::fault::{Fault, FaultKind};
 use crate::keys;
 use crate::keys::watermark::{self, Watermark};
 use crate::state::load::with_mark;
+use crate::state::stored;
 
 const MAGIC: &[u8; 8] = b"BAILSNAP";
 const FORMAT: u8 = 1;
@@ -95,12 +97,33 @@ pub(crate) struct Writer<W: Write> {
 }
 
 impl<W: Write> Writer<W> {
-    /// Starts a file with the state and its digest. Returns the writer and that digest.
+    /// Starts a file with a state that was just loaded from verified rows, and its digest. Returns
+    /// the writer and that digest.
     pub(crate) fn write_state(
         place: &str,
         out: W,
         state: &State,
         mark: &Watermark,
+    ) -> Result<(Self, [u8; 32]), Fault> {
+        Self::write_rows(place, out, state, mark, |on_row| {
+            for object in state.objects() {
+                let key = keys::object::key(&object.id());
+                on_row(Space::Objects, &key, &keys::object::value(&object))?;
+            }
+            for (id, recorded) in &state.requests {
+                on_row(Space::Requests, &keys::request::key(*id), &keys::request::value(recorded))?;
+            }
+            Ok(())
+        })
+    }
+
+    /// Like [`Self::write_state`], but `scan` supplies the state's objects and then its outcomes.
+    pub(crate) fn write_rows(
+        place: &str,
+        out: W,
+        state: &State,
+        mark: &Watermark,
+        scan: impl FnOnce(stored::OnRow<'_>) -> Result<(), Fault>,
     ) -> Result<(Self, [u8; 32]), Fault> {
         let mut writer = Self {
             out,
@@ -109,31 +132,39 @@ impl<W: Write> Writer<W> {
             kind: HEAD,
             block: Vec::with_capacity(BLOCK_BYTES),
         };
-        let [v0, v1] = VERSION.to_be_bytes();
-        writer.write_raw(&[MAGIC.as_slice(), &[FORMAT, v0, v1]].concat())?;
 
-        let objects: u64 = state.objects().map(|_| 1).sum();
-        let head = HeadRecord {
-            watermark: watermark::value(mark).into(),
-            content: content_hash(state).to_vec().into(),
-            objects,
-            requests: state.requests.len() as u64,
-        };
-        writer.write_block(HEAD, &strict::to_named(&head))?;
-
-        for object in state.objects() {
-            let key = keys::object::key(&object.id());
-            writer.write_record(OBJECTS, &key, &keys::object::value(&object))?;
-        }
-        for (id, recorded) in &state.requests {
-            let key = keys::request::key(*id);
-            writer.write_record(REQUESTS, &key, &keys::request::value(recorded))?;
-        }
+        // The head takes long to compute, and the database cannot be written until its scan has
+        // begun. The head therefore waits for the first row.
+        scan(&mut |space, key, value| {
+            writer.write_head_once(state, mark)?;
+            writer.write_record(
+                if space == Space::Objects { OBJECTS } else { REQUESTS },
+                key,
+                value,
+            )
+        })?;
+        writer.write_head_once(state, mark)?;
         writer.end_block()?;
 
         let digest: [u8; 32] = writer.hash.clone().finalize().into();
         writer.write_block(DIGEST, &digest)?;
         Ok((writer, digest))
+    }
+
+    fn write_head_once(&mut self, state: &State, mark: &Watermark) -> Result<(), Fault> {
+        if self.kind != HEAD {
+            return Ok(());
+        }
+        let [v0, v1] = VERSION.to_be_bytes();
+        self.write_raw(&[MAGIC.as_slice(), &[FORMAT, v0, v1]].concat())?;
+
+        let head = HeadRecord {
+            watermark: watermark::value(mark).into(),
+            content: content_hash(state).to_vec().into(),
+            objects: state.objects().count() as u64,
+            requests: state.requests.len() as u64,
+        };
+        self.write_block(HEAD, &strict::to_named(&head))
     }
 
     /// Begins the audit rows, given their first revision and the chain's head before it.
@@ -225,6 +256,23 @@ fn checksum(kind: u8, length: u32, payload: &[u8]) -> u32 {
 /// Verifies the blocks, the digest and the hash chain, without building the state.
 pub(crate) fn verify(place: &str, source: impl Read) -> Result<Summary, Fault> {
     scan(place, source, &mut |_, _, _| Ok(())).map(|(summary, ..)| summary)
+}
+
+/// Whether a file contradicts a history that has the hash `head` at `revision`. One whose audit log
+/// begins later does not.
+pub(crate) fn contradicts(
+    place: &str,
+    source: impl Read,
+    (revision, head): (Revision, [u8; 32]),
+) -> Result<bool, Fault> {
+    let mut differs = false;
+    let (summary, ..) = scan(place, source, &mut |kind, key, value| {
+        if kind == AUDIT && key == keys::audit::key(revision) {
+            differs = keys::audit::head(value)? != head;
+        }
+        Ok(())
+    })?;
+    Ok(differs || summary.mark.revision < revision)
 }
 
 /// Verifies the blocks and the digest, but not the hash chain, which takes by far the longest. The

@@ -40,7 +40,8 @@ pub(crate) async fn install(
     // flushed, which lets the log be purged. After a crash before that purge, the log may end
     // before the state, and openraft purges it at the next start.
     let (tx, rx) = oneshot::channel();
-    let replaced = Box::new(Replaced { engine, mark: installed.mark.clone() });
+    let state = installed.state.clone();
+    let replaced = Box::new(Replaced { engine, state, mark: installed.mark.clone() });
     shared.persister.send(Request::Replace(replaced, tx)).await?;
     rx.await.map_err(|_gone| {
         Fault::new(

@@ -9,6 +9,7 @@ use bailiwick_model::command::Envelope;
 use bailiwick_model::effects::{AppliedStep, Effects};
 use bailiwick_model::erasure::{Erased, Redactor};
 use bailiwick_model::ids::RequestId;
+use bailiwick_model::object::Delta;
 use bailiwick_model::outcome::{AuditRow, Recorded};
 use bailiwick_model::state::State;
 use bailiwick_model::version::ClusterVersion;
@@ -34,24 +35,31 @@ use crate::worker::Step;
 const RECORD_COST_BYTES: usize = 256;
 
 /// The state machine's private copy of the state and the index. Readers see only published views.
-pub(super) struct Applier {
+pub(crate) struct Applier {
     state: State,
     index: Index,
+    /// While a new index is being built: the changes that it lacks, each with the state after it.
+    index_backlog: Option<Vec<(State, Vec<Delta>)>>,
     applied: Option<LogId>,
     membership: StoredMembership,
     audit: AuditReader,
 }
 
 /// A request to the thread.
-pub(super) enum Request {
+pub(crate) enum Request {
     /// Applies entries.
     Apply(Vec<Entry>, oneshot::Sender<Result<Applied, Fault>>),
     /// Continues from the state of a snapshot.
     Install(Box<Installed>, oneshot::Sender<View>),
+    /// Returns the state, for which the caller builds a new index.
+    BeginIndex(oneshot::Sender<State>),
+    /// Brings that index up to date, and continues with it. The answer is `None` if a snapshot has
+    /// been installed meanwhile.
+    FinishIndex(Box<Index>, oneshot::Sender<Option<View>>),
 }
 
 /// The result of a batch: a reply to each entry, what remains to be persisted, and the new view.
-pub(super) struct Applied {
+pub(crate) struct Applied {
     pub(super) replies: Vec<Reply>,
     pub(super) write_set: WriteSet,
     pub(super) view: View,
@@ -70,6 +78,11 @@ impl Step for Applier {
                     *self = Self::new(installed.state, index, &installed.mark, self.audit.clone());
                     drop(answer.send(self.view()));
                 }
+                Request::BeginIndex(answer) => {
+                    self.index_backlog = Some(Vec::new());
+                    drop(answer.send(self.state.clone()));
+                }
+                Request::FinishIndex(index, answer) => drop(answer.send(self.adopt_index(*index))),
             }
         }
     }
@@ -79,10 +92,11 @@ impl Step for Applier {
 
 impl Applier {
     pub(super) fn new(state: State, index: Index, mark: &Watermark, audit: AuditReader) -> Self {
-        Self { state, index, applied: mark.applied, membership: mark.membership.clone(), audit }
+        let membership = mark.membership.clone();
+        Self { state, index, index_backlog: None, applied: mark.applied, membership, audit }
     }
 
-    fn view(&self) -> View {
+    pub(super) fn view(&self) -> View {
         View {
             policy: Arc::new(PolicyView::with_index(self.index.clone(), self.state.clone())),
             applied: self.applied,
@@ -90,14 +104,29 @@ impl Applier {
         }
     }
 
-    fn apply_all(&mut self, entries: &[Entry]) -> Result<Applied, Fault> {
+    pub(super) fn apply_all(&mut self, entries: &[Entry]) -> Result<Applied, Fault> {
         let mut write_set = WriteSet::default();
         let replies = entries
             .iter()
             .map(|entry| self.apply(entry, &mut write_set))
             .collect::<Result<_, _>>()?;
-        write_set.set_mark(&self.state, self.applied, &self.membership);
+        write_set.set_state(&self.state, self.applied, &self.membership);
         Ok(Applied { replies, write_set, view: self.view() })
+    }
+
+    fn adopt_index(&mut self, mut index: Index) -> Option<View> {
+        for (state, changes) in self.index_backlog.take()? {
+            index.apply(&state, &changes);
+        }
+        self.index = index;
+        Some(self.view())
+    }
+
+    fn advance_index(&mut self, changes: &[Delta]) {
+        self.index.apply(&self.state, changes);
+        if let Some(backlog) = &mut self.index_backlog {
+            backlog.push((self.state.clone(), changes.to_vec()));
+        }
     }
 
     /// Applies one entry. The result depends only on the entry and the state.
@@ -150,7 +179,7 @@ impl Applier {
         for step in effects.steps {
             let AppliedStep { row, evicted, erased } = self.state.apply_step(&step);
             if let Some(Erased { changes, requests, .. }) = &erased {
-                self.index.apply(&self.state, changes);
+                self.advance_index(changes);
                 write_set.requests.extend(requests.iter().map(|(id, it)| (*id, Some(it.clone()))));
             }
             costs.push(row.map_or(0, |row| self.add_revision(row, write_set)));
@@ -222,7 +251,7 @@ impl Applier {
         let changes = &chained.row.changes;
         let records_before = self.index.written();
         planted_bugs::falsify(&mut self.state, changes);
-        self.index.apply(&self.state, changes);
+        self.advance_index(changes);
 
         // Each changed object counts twice in any case: for the state and for its own record.
         let rebuilt =

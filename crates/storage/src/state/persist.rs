@@ -2,19 +2,25 @@
 //! one batch: objects, audit rows and their indexes, request IDs and the watermark. A write is
 //! synced if the last sync is a second old. After a power loss, the rest is replayed from the Raft
 //! log.
+//!
+//! Nothing is written unless it continues what the database has: each change must replace the
+//! stored object, and each audit row must extend the stored chain. A wrong object in memory
+//! therefore does not reach the disk.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bailiwick_model::ids::{RequestId, Revision};
-use bailiwick_model::object::{Delta, Object};
+use bailiwick_model::object::Delta;
 use bailiwick_model::outcome::Recorded;
 use bailiwick_model::state::State;
 use tokio::sync::oneshot;
 
+use super::stored::{self, StoredState};
 use super::{backfill, pruning};
 use crate::audit::PendingRows;
+use crate::chain;
 use crate::engine::{Batch, Engine, Space};
 use crate::fault::Fault;
 use crate::health::Health;
@@ -39,17 +45,20 @@ pub(crate) struct WriteSet {
     pub(crate) requests: Vec<(RequestId, Option<Arc<Recorded>>)>,
     /// Erasures, each with the objects that it rewrote just before its own audit entry.
     pub(crate) erasures: Vec<(Arc<Job>, Vec<Delta>)>,
+    /// The state after the batch.
+    state: State,
     mark: Watermark,
 }
 
 impl WriteSet {
-    /// Sets the watermark to that of the state after this batch.
-    pub(crate) fn set_mark(
+    /// Records the state after this batch.
+    pub(crate) fn set_state(
         &mut self,
         state: &State,
         applied: Option<LogId>,
         membership: &StoredMembership,
     ) {
+        self.state = state.clone();
         self.mark = watermark_of(state, applied, membership);
     }
 }
@@ -84,6 +93,7 @@ pub(crate) fn init(engine: &dyn Engine) -> Result<(), Fault> {
 /// A generation that was built from a snapshot, and is already the current one on disk.
 pub(crate) struct Replaced {
     pub(crate) engine: Arc<dyn Engine>,
+    pub(crate) state: State,
     pub(crate) mark: Watermark,
 }
 
@@ -102,6 +112,7 @@ pub(crate) enum Request {
 /// The state of the persister's thread.
 pub(crate) struct Persister {
     current_engine: Arc<CurrentEngine>,
+    pub(crate) stored: Arc<StoredState>,
     pending: Arc<PendingRows>,
     flush_tracker: Arc<FlushTracker>,
     health: Health,
@@ -127,38 +138,68 @@ const SYNC_EVERY: Duration = if cfg!(test) { Duration::MAX } else { Duration::fr
 /// The writes of several batches, with only the last value of each object and request.
 #[derive(Default)]
 struct Coalesced {
-    objects: BTreeMap<Vec<u8>, Option<Object>>,
+    objects: BTreeMap<Vec<u8>, Option<Vec<u8>>>,
     requests: BTreeMap<RequestId, Option<Arc<Recorded>>>,
     rows: Vec<Arc<Chained>>,
     jobs: Vec<Arc<Job>>,
-    mark: Option<Watermark>,
+    end: Option<(State, Watermark)>,
 }
 
 impl Coalesced {
-    fn add(&mut self, write_set: WriteSet) {
-        for row in write_set.rows.iter().map(|chained| &chained.row) {
-            let erasure =
-                write_set.erasures.iter().find(|(job, _)| job.erasure.revision == row.revision);
+    fn add(&mut self, engine: &dyn Engine, write_set: WriteSet) -> Result<(), Fault> {
+        for chained in &write_set.rows {
+            // The encoded row has a checksum, which the objects in memory lack.
+            let revision = chained.row.revision;
+            let row = keys::audit::decode(&keys::audit::key(revision), &chained.value)?.row;
+
             // An erasure rewrites its objects before the changes of its own audit entry.
-            let erasure_changes = erasure.into_iter().flat_map(|(_, changes)| changes);
-            for change in erasure_changes.chain(&row.changes) {
-                if let Some(id) = change.id() {
-                    self.objects.insert(keys::object::key(&id), change.after.clone());
-                }
+            let erasure = write_set.erasures.iter().find(|it| it.0.erasure.revision == revision);
+            if let Some((_, changes)) = erasure {
+                self.add_changes(engine, changes)?;
             }
+            self.add_changes(engine, &row.changes)?;
         }
 
         self.jobs.extend(write_set.erasures.into_iter().map(|(job, _)| job));
         self.requests.extend(write_set.requests);
         self.rows.extend(write_set.rows);
-        self.mark = Some(write_set.mark);
+        self.end = Some((write_set.state, write_set.mark));
+        Ok(())
+    }
+
+    /// Adds changes that were made together. Fails unless they replace the stored objects.
+    fn add_changes(&mut self, engine: &dyn Engine, changes: &[Delta]) -> Result<(), Fault> {
+        let mut written = BTreeMap::new();
+        for change in changes {
+            let Some(key) = change.id().map(|id| keys::object::key(&id)) else { continue };
+            if !written.contains_key(&key) {
+                let row = match self.objects.get(&key) {
+                    Some(unwritten) => unwritten.clone(),
+                    None => engine.get(Space::Objects, &key)?,
+                };
+                stored::ensure_matches(&key, row.as_deref(), change.before.as_ref())?;
+            }
+            written.insert(key, change.after.as_ref().map(keys::object::value));
+        }
+
+        self.objects.extend(written);
+        Ok(())
+    }
+
+    /// Checks that the rows lead from one head of the hash chain to another.
+    fn verify_chain(&self, from: Head, to: &Head) -> Result<(), Fault> {
+        let mut head = from;
+        for chained in &self.rows {
+            head = chain::extend(&head, chained.row.revision, &chained.value)?;
+        }
+        chain::ensure_ends_in(&head, to)
     }
 
     fn batch(&self, mark: &Watermark) -> Batch {
         let mut batch = Batch::default();
-        for (key, object) in &self.objects {
-            match object {
-                Some(object) => batch.put(Space::Objects, key.clone(), keys::object::value(object)),
+        for (key, value) in &self.objects {
+            match value {
+                Some(value) => batch.put(Space::Objects, key.clone(), value.clone()),
                 None => batch.delete(Space::Objects, key.clone()),
             }
         }
@@ -212,9 +253,11 @@ impl Persister {
         let rewrites = pending.redactions.jobs().into_iter().map(Rewrite::new).collect();
         let indexed = Some(audit_relations::read_mark(&*current_engine.load()).unwrap_or_default());
         let erased_at = mark.revision;
+        let stored = Arc::new(StoredState::new(current_engine.load(), views.load().state.clone()));
 
         Self {
             current_engine,
+            stored,
             pending,
             flush_tracker,
             health,
@@ -288,8 +331,9 @@ impl Persister {
 
     /// Writes the applied changes and their watermark as one batch, without a sync.
     fn write(&mut self, mut coalesced: Coalesced) -> Result<(), Fault> {
-        let Some(mark) = coalesced.mark.take() else { return Ok(()) };
+        let Some((state, mark)) = coalesced.end.take() else { return Ok(()) };
         self.health.check()?;
+        coalesced.verify_chain(self.mark.history, &mark.history)?;
 
         let mark = Watermark {
             installed: self.mark.installed,
@@ -306,8 +350,7 @@ impl Persister {
 
         // The batch survives a killed process. A power loss can discard it, with its watermark and
         // all later batches, and the next start then replays the log from the earlier watermark.
-        let engine = self.current_engine.load();
-        engine.write(batch, false).map_err(|fault| fault.while_doing("writing the state"))?;
+        self.stored.write(batch, state).map_err(|fault| fault.while_doing("writing the state"))?;
 
         self.pending.remove(&coalesced.rows);
         self.erased_at = coalesced.jobs.last().map_or(self.erased_at, |job| job.erasure.revision);
@@ -383,7 +426,8 @@ impl Persister {
     /// Switches to a generation that is already flushed and published. The old one is deleted after
     /// its last reader has finished, or by the next start.
     fn replace(&mut self, replaced: Replaced) {
-        let old = self.current_engine.swap(replaced.engine);
+        let old = self.current_engine.swap(replaced.engine.clone());
+        self.stored.replace(replaced.engine, replaced.state);
         old.retire();
         self.pending.clear();
         self.rewrites.clear();
@@ -414,7 +458,9 @@ impl Step for Persister {
         let mut coalesced = Coalesced::default();
         for request in requests {
             match request {
-                Request::Write(write_set) => coalesced.add(*write_set),
+                Request::Write(write_set) => {
+                    self.record_fault(coalesced.add(&*self.current_engine.load(), *write_set));
+                }
                 Request::Replace(replaced, done) => {
                     coalesced = Coalesced::default();
                     self.replace(*replaced);
@@ -458,11 +504,10 @@ impl Step for Persister {
 mod tests {
     use bailiwick_model::command::Actor;
     use bailiwick_model::ids::Tick;
-    use bailiwick_model::object::Delta;
     use bailiwick_model::outcome::{AuditRow, Outcome};
 
     use super::*;
-    use crate::engine::Op;
+    use crate::engine::{MemoryEngine, Op};
     use crate::sample;
 
     #[test]
@@ -476,10 +521,9 @@ mod tests {
         let recorded =
             Arc::new(Recorded { actor: Actor::System, at: Tick(1), outcome, idempotency: None });
         let mut coalesced = Coalesced::default();
-        coalesced.add(WriteSet {
-            requests: vec![(id, None), (id, Some(recorded))],
-            ..WriteSet::default()
-        });
+        let requests = vec![(id, None), (id, Some(recorded))];
+        let write_set = WriteSet { requests, ..WriteSet::default() };
+        coalesced.add(&MemoryEngine::default(), write_set).unwrap();
         let batch = coalesced.batch(&Watermark::default());
         let kept = batch.ops.iter().any(|op| matches!(op, Op::Put(Space::Requests, key, _) if *key == keys::request::key(id).to_vec()));
         assert!(kept, "{:?}", batch.ops);
@@ -495,7 +539,8 @@ mod tests {
         {
             let row = AuditRow { changes: vec![Delta { before, after }], ..sample::audit_row(1) };
             let rows = vec![Arc::new(keys::audit::chain(&[0; 32], row))];
-            coalesced.add(WriteSet { rows, ..WriteSet::default() });
+            let write_set = WriteSet { rows, ..WriteSet::default() };
+            coalesced.add(&MemoryEngine::default(), write_set).unwrap();
         }
         let batch = coalesced.batch(&Watermark::default());
         let key = keys::object::key(&after.id());

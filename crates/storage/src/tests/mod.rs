@@ -13,6 +13,7 @@ mod relations;
 mod restart;
 mod snapshots;
 mod suite;
+mod wrong_memory;
 
 use std::sync::Arc;
 

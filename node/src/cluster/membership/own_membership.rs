@@ -5,7 +5,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bailiwick_rpc::peer::{PeerFault, PeerFaultCode};
+use bailiwick_rpc::peer::{PeerFault, PeerFaultCode, ReadIndex};
 
 use super::plan::retired;
 use super::{Membership, current_address};
@@ -158,7 +158,7 @@ impl Membership {
     }
 
     /// Updates this node's exclusion from the result of a read index request.
-    pub fn observe_read_index(&self, result: &Result<u64, PeerError>) {
+    pub fn observe_read_index(&self, result: &Result<ReadIndex, PeerError>) {
         match result {
             Ok(_) if self.exclusion.load().is_some() => self.exclusion.store(None),
             Err(PeerError::Fault(fault)) if fault.code == PeerFaultCode::NOT_MEMBER => {
