@@ -40,10 +40,10 @@ fn a_seed_gives_the_same_trace_every_time_and_another_seed_another() {
 
 test_each! {
     run_scenario for scenario_names() =>
-    allocator_randomness covered_snapshot deaf_leader deposed_leader failed_transfer false_alarm follower_erasure
-    follower_faults follower_offline freed_disk hung_disk interrupted_raise interrupted_removal
-    killed_leader killed_leader_of_five majority_lost schedules shorter_log slow_disks
-    slow_failover uncommitted_promotion unreachable_node wiped_voter
+    allocator_randomness covered_snapshot deaf_leader deposed_leader failed_transfer false_alarm
+    follower_erasure follower_faults follower_offline freed_disk hung_disk interrupted_raise
+    interrupted_removal killed_leader killed_leader_of_five majority_lost schedules shorter_log
+    slow_disks slow_failover uncommitted_promotion unreachable_node wiped_voter wrong_object
 }
 
 async fn run_scenario(name: &str) {
@@ -116,7 +116,7 @@ mod slow {
             Planted::SkipLogSync,
             Planted::DropRequestIds,
             Planted::SnapshotAhead,
-            Planted::WrongObject,
+            Planted::TrustMemory,
             Planted::SkipVoteSync,
             Planted::ApplyVoidEntry,
             Planted::RetryFromTip,

@@ -15,7 +15,7 @@ use crate::machine::MachineFaults;
 use crate::network::{self, Link};
 use crate::node::Crash;
 use crate::world::World;
-use crate::{operator, trace};
+use crate::{memory, operator, trace};
 
 /// A fault, with the machines that it affects.
 #[derive(Clone, Debug)]
@@ -47,6 +47,8 @@ pub enum Fault {
     /// The wall clock jumps by this many milliseconds, and back when the fault ends.
     ClockJump(usize, i64),
     Transfer(usize),
+    /// An object is wrong in memory, until the node exits or is restarted.
+    WrongObject(usize),
 }
 
 impl Fault {
@@ -177,6 +179,13 @@ impl Fault {
                 spawn_local(operator::change_members(world, MemberChange::Transfer { to }));
             }
             Self::Transfer(_) => {}
+            Self::WrongObject(machine) if is_on => memory::flip_store(world, *machine),
+            Self::WrongObject(machine) => {
+                if world.run(*machine).is_some_and(|run| run.process.has_wrong_memory()) {
+                    world.crash(*machine, Crash::Kill);
+                }
+                world.start_node(*machine);
+            }
         }
     }
 }

@@ -10,7 +10,6 @@ use bailiwick_rpc::api::At;
 use bailiwick_storage::{LogId, View, content_hash};
 
 use crate::invariants::{Invariant, ensure};
-use crate::scheduler::now;
 
 /// Hashing a whole state is slow, so it is compared only at every so many entries.
 const CONTENT_INTERVAL: u64 = 64;
@@ -105,7 +104,6 @@ impl History {
             let reason = format_args!("node {node} has other objects after entry {index}");
             ensure(Invariant::Agreement, is_equal, reason);
         }
-        self.first_seen.entry(state.revision).or_insert_with(now);
     }
 
     /// When a revision was first seen on a node.

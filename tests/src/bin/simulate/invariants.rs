@@ -138,6 +138,10 @@ fn check_decisions(history: &History, rows: &[AuditRow]) {
                     reason,
                 );
             }
+            if let Some(Object::Store(store)) = &change.after {
+                let reason = format_args!("{row:?} suspends a store, which no client does");
+                ensure(Invariant::Agreement, store.active, reason);
+            }
             state.apply(change);
         }
         let Some(reads) = reads.remove(&row.revision) else { continue };

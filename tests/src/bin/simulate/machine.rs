@@ -75,6 +75,7 @@ pub struct Process {
     is_paused: AtomicBool,
     is_killed: AtomicBool,
     has_disk_failed: AtomicBool,
+    has_wrong_memory: AtomicBool,
     exit: OnceLock<Result<(), String>>,
 }
 
@@ -85,6 +86,7 @@ impl Process {
             is_paused: AtomicBool::new(false),
             is_killed: AtomicBool::new(false),
             has_disk_failed: AtomicBool::new(false),
+            has_wrong_memory: AtomicBool::new(false),
             exit: OnceLock::new(),
         }))
     }
@@ -132,6 +134,15 @@ impl Process {
     /// Whether a sync has failed or hung, which entitles a node to exit.
     pub fn has_disk_failed(&self) -> bool {
         self.has_disk_failed.load(SeqCst)
+    }
+
+    pub fn mark_wrong_memory(&self) {
+        self.has_wrong_memory.store(true, SeqCst);
+    }
+
+    /// Whether its memory was changed, which entitles it to wrong answers and to exit.
+    pub fn has_wrong_memory(&self) -> bool {
+        self.has_wrong_memory.load(SeqCst)
     }
 
     /// Waits for the disk to sync a database.

@@ -12,6 +12,7 @@ mod follower;
 mod history;
 mod invariants;
 mod machine;
+mod memory;
 mod network;
 mod node;
 mod operator;

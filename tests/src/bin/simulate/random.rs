@@ -83,6 +83,18 @@ pub async fn ensure_writes_resume(world: &'static World, workload: &Workload) {
     trace::event(format_args!("writes have resumed after {:?}", now() - repaired));
 }
 
+/// In some rounds, makes an object wrong in the memory of one node, which is often the leader.
+async fn corrupt_memory(world: &'static World) {
+    if !random_ratio(1, 3) {
+        return;
+    }
+    sleep(Duration::from_millis(random_range(0..6_000))).await;
+
+    let any = *world.installed().choose(&mut rng()).expect("a node");
+    let machine = world.leader().filter(|_| random_ratio(1, 2)).unwrap_or(any);
+    Fault::WrongObject(machine).inject(world, Duration::from_secs(3)).await;
+}
+
 async fn round(world: &'static World, workload: &Workload) {
     let any = || *world.installed().choose(&mut rng()).expect("a node");
     let (machine, wrong_clock) = (any(), any());
@@ -114,7 +126,7 @@ async fn round(world: &'static World, workload: &Workload) {
         };
         fault.inject(world, Duration::from_millis(shortest + random_range(0..longest))).await;
     });
-    join_all(faults).await;
+    tokio::join!(join_all(faults), corrupt_memory(world));
     ensure_writes_resume(world, workload).await;
     eventually("the node is replaced", async || {
         world.installed().into_iter().for_each(|machine| world.start_node(machine));

@@ -141,9 +141,14 @@ impl Workload {
             ..CheckManyRequest::default()
         };
         let sent = now();
+        let asked = self.world.run(machine);
         let Ok(reply) = self.world.direct(machine).check_many(request).await else { return false };
         if reply.answers.iter().any(|(decision, _)| decision == "indeterminate") {
             return false;
+        }
+        if asked.into_iter().chain(self.world.run(machine)).any(|it| it.process.has_wrong_memory())
+        {
+            return true;
         }
         let (revision, staleness) = (reply.revision, Duration::from_millis(reply.staleness_ms));
         let reasons = reply.answers.into_iter().map(|(_, reason)| reason).collect();

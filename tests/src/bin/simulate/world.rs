@@ -20,6 +20,7 @@ use crate::invariants::{Invariant, ensure, violated};
 use crate::machine::Machine;
 use crate::network::{self, Network};
 use crate::node::{Crash, Node, Run};
+use crate::scheduler::now;
 use crate::trace;
 
 const CLUSTER: &str = "simulation";
@@ -203,9 +204,7 @@ impl World {
         let Some(mut node) = self.node(machine) else { return };
         let Some(run) = node.run.clone() else { return };
         node.crash(crash);
-        if let Some(storage) = run.storage() {
-            self.history.borrow_mut().applied(node.config.node, &storage.views.load(), true);
-        }
+        self.record_state(node.config.node, &run, true);
     }
 
     /// Sends SIGTERM, and waits until the process has exited.
@@ -240,9 +239,18 @@ impl World {
         }
         let Some(storage) = run.storage() else { return };
         let mut progress = storage.views.subscribe();
-        self.history.borrow_mut().applied(id, &storage.views.load(), true);
+        self.record_state(id, &run, true);
         while progress.changed().await.is_ok() {
-            self.history.borrow_mut().applied(id, &storage.views.load(), false);
+            self.record_state(id, &run, false);
+        }
+    }
+
+    fn record_state(&self, id: u64, run: &Run, compares_content: bool) {
+        let Some(view) = run.storage().map(|storage| storage.views.load()) else { return };
+        let mut history = self.history.borrow_mut();
+        history.first_seen.entry(view.revision).or_insert_with(now);
+        if !run.process.has_wrong_memory() {
+            history.applied(id, &view, compares_content);
         }
     }
 
@@ -253,7 +261,10 @@ impl World {
             if let Some(exit) = run.process.exit() {
                 trace::event(format_args!("the node on machine {machine} exits: {exit:?}"));
                 let has_lost_data = self.node(machine).is_some_and(|node| node.has_lost_data);
-                let is_expected = exit.is_ok() || has_lost_data || run.process.has_disk_failed();
+                let is_expected = exit.is_ok()
+                    || has_lost_data
+                    || run.process.has_disk_failed()
+                    || run.process.has_wrong_memory();
                 let reason = format_args!("the node on machine {machine} has failed: {exit:?}");
                 ensure(Invariant::Recovery, is_expected, reason);
                 self.crash(machine, Crash::Kill);

@@ -5,6 +5,7 @@ mod determinism;
 mod failover;
 mod followers;
 pub mod lost_data;
+mod memory;
 mod openraft;
 mod outages;
 pub mod raise;
@@ -44,6 +45,8 @@ pub enum Scenario {
     WipedVoter,
     /// A wiped node does not confirm a deposed leader that it has never met
     DeposedLeader,
+    /// A node finds a wrong object in its memory, and sends it to no other
+    WrongObject,
     /// Schedules run once across a leader change, unless their author has lost the right
     Schedules,
     /// A follower acknowledges a snapshot of entries that it has not synced, and loses power
@@ -71,7 +74,9 @@ pub enum Scenario {
 impl Scenario {
     pub fn settings(self) -> Settings {
         let config = match self {
-            Self::CoveredSnapshot => "raft = { snapshot_log_bytes = 1, log_keep_entries = 0 }",
+            Self::CoveredSnapshot | Self::WrongObject => {
+                "raft = { snapshot_log_bytes = 1, log_keep_entries = 0 }"
+            }
             Self::UnreachableNode => "serve_stale_ms = 60000",
             // The leader's lease outlasts the wait for the transfer.
             Self::FailedTransfer => "raft = { election_ms_min = 3800, election_ms_max = 4000 }",
@@ -100,6 +105,7 @@ impl Scenario {
             Self::UnreachableNode => outages::unreachable_node(world, workload).await,
             Self::WipedVoter => lost_data::beside(Outsider::Voter, world, workload).await,
             Self::DeposedLeader => lost_data::beside(Outsider::Leader, world, workload).await,
+            Self::WrongObject => memory::wrong_object(world, workload).await,
             Self::Schedules => schedules::across_a_leader_change(world, workload).await,
             Self::CoveredSnapshot => openraft::covered_snapshot(world, workload).await,
             Self::FailedTransfer => openraft::failed_transfer(world, workload).await,
