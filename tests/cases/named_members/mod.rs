@@ -138,15 +138,15 @@ async fn empty_members_form_no_second_cluster() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_first_node_that_is_alone_does_not_report_a_cluster() {
+async fn a_fixed_id_and_names_form_one_cluster() {
     let pods = Pods::prepare("");
-    // With an ID instead of a name, the first node does not wait for the others.
     let first = &pods.pod(0).process;
     first.set_env("BAILIWICK_NAME", None);
     first.set_env("BAILIWICK_NODE", Some("1"));
     first.start();
-    pods.logs(0, "waiting for a quorum to form the cluster").await;
+    pods.logs(0, "waits for the other members").await;
     assert!(!first.log_text().contains("cluster formed"), "{}", first.tail());
+
     pods.start(&[1, 2]).await;
     pods.verify(&[("pod-0", 1), ("pod-1", 2), ("pod-2", 3)]).await;
     assert!((0..3).any(|index| pods.pod(index).process.log_text().contains("cluster formed")));

@@ -112,11 +112,7 @@ impl Pods {
 
     /// Waits until a pod has logged `message`.
     pub async fn logs(&self, index: usize, message: &str) {
-        let Pod { name, process, .. } = self.pod(index);
-        until(&format!("{name} logs: {message}"), BOUND, async || {
-            if process.log_text().contains(message) { Ok(()) } else { Err(process.tail()) }
-        })
-        .await;
+        self.pod(index).process.wait_for_log(message).await;
     }
 
     /// Waits until a pod has logged `message`, and asserts that it is live, not ready and empty.

@@ -105,7 +105,8 @@ async fn a_node_that_lost_its_directory_costs_no_acknowledged_change() {
     std::fs::remove_dir_all(cluster.data(2)).expect("removed");
     cluster.node(3).process.start();
     cluster.node(2).process.start();
-    wait_for_log(&cluster, 2, "node 2 has lost its data: run `bailiwick cluster replace 2`").await;
+    wait_for_last_line(&cluster, 2, "node 2 has lost its data: run `bailiwick cluster replace 2`")
+        .await;
     assert!(!cluster.data(2).exists(), "the node has created a data directory");
 
     progress.phase("with node 1 back, the change is there");
@@ -145,7 +146,7 @@ async fn empty_nodes_form_a_cluster_only_once_every_member_has_answered() {
 
     cluster.start_node(3).await;
     for id in [1, 2] {
-        wait_for_log(&cluster, id, "has lost its data").await;
+        wait_for_last_line(&cluster, id, "has lost its data").await;
         assert!(!cluster.data(id).exists(), "node {id} has created a data directory");
     }
 }
@@ -153,13 +154,13 @@ async fn empty_nodes_form_a_cluster_only_once_every_member_has_answered() {
 async fn wait_until_both_miss_node_3(cluster: &Cluster) {
     let missing = format!("is new (`{}`", cluster.node(3).peer_addr);
     for id in [1, 2] {
-        wait_for_log(cluster, id, &missing).await;
+        wait_for_last_line(cluster, id, &missing).await;
         assert!(!cluster.data(id).exists(), "node {id} has created a data directory");
     }
 }
 
 /// Waits until the last line of a node's log contains a text.
-async fn wait_for_log(cluster: &Cluster, id: u64, text: &str) {
+async fn wait_for_last_line(cluster: &Cluster, id: u64, text: &str) {
     let process = &cluster.node(id).process;
     until(text, BOUND, async || {
         let log = process.log_text();

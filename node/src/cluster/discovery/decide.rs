@@ -169,7 +169,8 @@ impl Obstacle {
             Self::Lost { id, has_leader: false } => format!(
                 "{}: run {replace} once the cluster has a leader. If most members have lost their \
                  data, restore a backup, or run `bailiwick-node force-new-cluster` on a member \
-                 that has data",
+                 that has data. If a backup was restored, stop the old nodes and move their data \
+                 directories aside",
                 loss(id)
             ),
             Self::NotMember => match EmptyNode::of(config) {
