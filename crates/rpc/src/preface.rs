@@ -135,23 +135,17 @@ impl ClientHello {
             .collect()
     }
 
-    /// Fails if the client is a node of another cluster than the responding `node`, whose identity
-    /// is `own`. Both ends log the message, so it names the nodes by ID.
-    pub(crate) fn ensure_same_origin(
-        &self,
-        node: u64,
-        own: Option<ClusterId>,
-    ) -> Result<(), Refusal> {
-        let (Some(own), Some(theirs), Some(claim)) = (own, self.cluster_id, &self.claim) else {
-            return Ok(());
-        };
+    /// Fails if the client is a node of another cluster than `own`. The message names no node ID,
+    /// because the same ID stands for different nodes in the two clusters.
+    pub(crate) fn ensure_same_origin(&self, own: Option<ClusterId>) -> Result<(), Refusal> {
+        let (Some(own), Some(theirs)) = (own, self.cluster_id) else { return Ok(()) };
         if own.has_origin_of(theirs) {
             return Ok(());
         }
 
         let message = format!(
-            "node {node} belongs to another cluster ({own}) than node {} ({theirs})",
-            claim.node
+            "the listening node belongs to another cluster ({own}) than the connecting one \
+             ({theirs})"
         );
         Err(Refusal::new(RefusalCode::FOREIGN, message))
     }

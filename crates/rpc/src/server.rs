@@ -396,7 +396,7 @@ where
     ) -> Result<(u16, T::Identity, H::Admitted, OwnedSemaphorePermit), Refusal> {
         let protocol = hello.agree()?;
         let who = self.tls.identify(io.get_ref().1.peer_certificates(), hello)?;
-        hello.ensure_same_origin(self.name.node, self.handler.cluster_id())?;
+        hello.ensure_same_origin(self.handler.cluster_id())?;
 
         let services = self.handler.services();
         if !services.contains(&hello.service.as_str()) {
