@@ -179,7 +179,7 @@ fn lines(status: &ClusterStatus, hashes: bool) -> Vec<String> {
 fn row(node: &NodeStatus) -> Vec<String> {
     let id = node.id.to_string();
     if node.error.is_some() {
-        return vec![id, node.client.clone(), "unreachable".to_owned()];
+        return vec![id, node.client.clone(), health::failure(node).to_owned()];
     }
     vec![
         id,

@@ -10,6 +10,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use bailiwick_rpc::api::VersionRange;
+use bailiwick_rpc::cluster_id::ClusterId;
 use bailiwick_rpc::codec::context_within;
 use bailiwick_rpc::compatibility::PeerVersions;
 use bailiwick_rpc::connect::{ConnectError, Connected, connect_to_peer};
@@ -67,18 +68,24 @@ pub enum PeerError {
 }
 
 impl PeerError {
+    fn refusal(&self) -> Option<&Refusal> {
+        let Self::Connect(error) = self else { return None };
+        error.refusal()
+    }
+
     /// The refusal, if the connection failed because one of the two nodes needs another build.
     pub fn incompatibility(&self) -> Option<&Refusal> {
-        let Self::Connect(error) = self else { return None };
-        let ConnectError::Refused { refusal, .. } = &**error else { return None };
-        refusal.code.is_incompatibility().then_some(refusal)
+        self.refusal().filter(|refusal| refusal.code.is_incompatibility())
+    }
+
+    /// Whether the address belongs to a node of another cluster with the same name.
+    pub fn is_foreign(&self) -> bool {
+        self.refusal().is_some_and(|refusal| refusal.code == RefusalCode::FOREIGN)
     }
 
     /// Whether the address belongs to an empty node that is waiting for an ID.
     pub fn is_waiting_for_id(&self) -> bool {
-        let Self::Connect(error) = self else { return false };
-        let ConnectError::Refused { refusal, .. } = &**error else { return false };
-        refusal.code == RefusalCode::WAITING
+        self.refusal().is_some_and(|refusal| refusal.code == RefusalCode::WAITING)
     }
 
     /// Whether it is certain that the peer proposed nothing.
@@ -424,7 +431,7 @@ impl Peers {
         let hello =
             ClientHello::new(PEER_SERVICE, concat!("bailiwick-node ", env!("CARGO_PKG_VERSION")))
                 .on_folder(registry.own())
-                .of_incarnation(incarnation(&views.load()))
+                .of_cluster(ClusterId::of(&views.load().state))
                 .with_versions(versions);
         let refused = |refusal| ConnectError::Refused { addr: addr.to_owned(), refusal };
 
@@ -456,7 +463,7 @@ impl Peers {
         if refusal.code == RefusalCode::FORGOT {
             // This makes the node exit: see `Cluster::failed`.
             self.0.outdated.send_replace(Some(refusal.message.clone()));
-        } else if refusal.code.is_incompatibility() {
+        } else if refusal.code.is_incompatibility() || refusal.code == RefusalCode::FOREIGN {
             self.admission().record_refusal(node, refusal);
         }
     }

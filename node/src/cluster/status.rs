@@ -79,7 +79,8 @@ pub(super) async fn cluster(consensus: &Consensus, own: NodeStatus, hashes: bool
                 id: member.id,
                 client: member.client.clone(),
                 role: member.role.clone(),
-                state: "unreachable".to_owned(),
+                state: if error.is_foreign() { NodeStatus::FOREIGN } else { "unreachable" }
+                    .to_owned(),
                 error: Some(error.to_string()),
                 ..NodeStatus::default()
             })

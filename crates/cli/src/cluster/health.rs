@@ -54,10 +54,15 @@ pub fn lost_quorum(status: &ClusterStatus) -> Option<&'static str> {
     }
 }
 
+/// The condition of a node that has not reported its status.
+pub fn failure(node: &NodeStatus) -> &'static str {
+    if node.is_foreign() { "in another cluster" } else { "unreachable" }
+}
+
 /// What is wrong, with the worst consequence first, and each cause once.
 pub fn faults(status: &ClusterStatus) -> Vec<Fault> {
     let unreachable = status.nodes.iter().filter_map(|node| {
-        Some(format!("node {} is unreachable: {}", node.id, node.error.as_ref()?))
+        Some(format!("node {} is {}: {}", node.id, failure(node), node.error.as_ref()?))
     });
     let serious = lost_quorum(status).map(str::to_owned).into_iter().chain(unreachable);
     let serious = serious.chain(alarms(status)).map(|text| Fault { is_serious: true, text });
@@ -101,6 +106,13 @@ pub fn repair(
     let replace = format!("`bailiwick cluster replace {member}`");
     let when = if has_quorum(status) { "" } else { ", once there is a quorum" };
 
+    if node.is_foreign() {
+        return vec![
+            "another cluster runs at its address: stop that node, and move its data aside"
+                .to_owned(),
+            format!("list all members in its `initial_members`, then run {replace}{when}"),
+        ];
+    }
     if failed.is_some_and(|it| it.is_lost) {
         return vec![format!("it runs without its data: run {replace}{when}")];
     }

@@ -212,6 +212,7 @@ impl Membership {
         let status = match self.consensus.status_of((id, &node.peer), false, PROBE_WAIT).await {
             Ok(status) => status,
             Err(error) if error.is_waiting_for_id() => return Ok(None),
+            Err(error) if error.is_foreign() => return Err(not_empty(id, node)),
             Err(error) => {
                 if let Some(refusal) = error.incompatibility() {
                     return Err(reject(ApiError::VERSION_UNSUPPORTED, &refusal.message));
@@ -225,12 +226,7 @@ impl Membership {
         // A node that refuses to report its status belongs to another cluster.
         let is_voter_with_log = status.last_log != 0 && status.role == Role::Voter.as_str();
         if status.error.is_some() || is_voter_with_log {
-            let message = format!(
-                "node {id} at {} already has a Raft log: move its data directory aside, and \
-                 start it with an unused node ID",
-                node.peer
-            );
-            return Err(reject(ApiError::NODE_NOT_EMPTY, message));
+            return Err(not_empty(id, node));
         }
         Ok(None)
     }
@@ -285,4 +281,13 @@ impl Membership {
             .current_leader;
         leader.ok_or_else(|| retry(false, "no leader is known"))
     }
+}
+
+fn not_empty(id: u64, node: &PeerNode) -> ChangeResult {
+    let message = format!(
+        "node {id} at {} already has a Raft log: move its data directory aside, and start it with \
+         an unused node ID",
+        node.peer
+    );
+    reject(ApiError::NODE_NOT_EMPTY, message)
 }

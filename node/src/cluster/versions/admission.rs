@@ -26,7 +26,7 @@ pub struct PeerAdmission {
 
 enum Admission {
     Accepted(VersionRange),
-    Refused { message: String, at: Instant, logged_at: Instant },
+    Refused { refusal: Refusal, at: Instant, logged_at: Instant },
 }
 
 impl PeerAdmission {
@@ -59,8 +59,7 @@ impl PeerAdmission {
             }
             Some(Admission::Refused { .. } | Admission::Accepted(_)) | None => (true, now),
         };
-        let message = refusal.message.clone();
-        peers.insert(node, Admission::Refused { message, at: now, logged_at });
+        peers.insert(node, Admission::Refused { refusal: refusal.clone(), at: now, logged_at });
         drop(peers);
 
         if should_log {
@@ -79,15 +78,17 @@ impl PeerAdmission {
         accepted.collect()
     }
 
-    /// An alarm for each distinct reason of the recent refusals.
+    /// An alarm for each distinct reason why a build was recently refused.
     pub fn alarms(&self) -> Vec<String> {
         let peers = self.peers.lock();
         let recent = peers.values().filter_map(|admission| match admission {
-            Admission::Refused { message, at, .. } if at.elapsed() < ALARM_TTL => Some(message),
+            Admission::Refused { refusal, at, .. } if at.elapsed() < ALARM_TTL => Some(refusal),
             Admission::Refused { .. } | Admission::Accepted(_) => None,
         });
-        let mut alarms: Vec<String> =
-            recent.map(|message| format!("incompatible build: {message}")).collect();
+        let mut alarms: Vec<String> = recent
+            .filter(|refusal| refusal.code.is_incompatibility())
+            .map(|refusal| format!("incompatible build: {refusal}"))
+            .collect();
         alarms.dedup();
         alarms
     }

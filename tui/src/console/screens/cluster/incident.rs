@@ -7,7 +7,7 @@ use bailiwick_rpc::call::FailedNode;
 
 use super::{can_change, current, is_operator};
 use crate::cli::args::{BackupArgs, ClusterVerb, Replace, Sure};
-use crate::cli::cluster::health::{has_quorum, quorum_repair, repair, sightings};
+use crate::cli::cluster::health::{failure, has_quorum, quorum_repair, repair, sightings};
 use crate::console::screens::prelude::*;
 
 const FAILED: QueryKey = QueryKey::Data(View::Cluster, 3);
@@ -49,12 +49,12 @@ pub fn query(model: &Model) -> Option<Query> {
 
 /// An unreachable node's row in the table.
 pub fn condition(model: &Model, node: &NodeStatus) -> String {
-    let Some(failed) = failure_report(model, node) else { return "unreachable".to_owned() };
-    let state = if failed.is_lost { "lost its data" } else { "unreachable" };
+    let Some(failed) = failure_report(model, node) else { return failure(node).to_owned() };
+    let state = if failed.is_lost { "lost its data" } else { failure(node) };
 
     match failed.last_contact {
         Some(time) => format!("{state}, last contact {}", ago(model.wall_ms, time.0)),
-        None if node.role == "learner" => "has not joined yet".to_owned(),
+        None if node.role == "learner" && !node.is_foreign() => "has not joined yet".to_owned(),
         None => state.to_owned(),
     }
 }

@@ -6,7 +6,7 @@ use bailiwick_policy::decide::request::{Reason, Verdict};
 use bailiwick_rpc::api::{Build, ClusterStatus, NodeStatus};
 
 use super::{build_of, incident, label, staleness_cell, version_report};
-use crate::cli::cluster::health::{has_quorum, lag};
+use crate::cli::cluster::health::{failure, has_quorum, lag};
 use crate::cli::versions::versions;
 use crate::console::reasons;
 use crate::console::screens::prelude::*;
@@ -39,7 +39,7 @@ pub fn draw(
     let title = |part: &str| format!("Node {}{name} · {part}", node.id);
 
     if node.error.is_some() {
-        let inner = padded(frame.draw(canvas, area, (&title("unreachable"), &node.client), false));
+        let inner = padded(frame.draw(canvas, area, (&title(failure(node)), &node.client), false));
         let lines = incident::details(model, status, node);
         return canvas.lines(inner, &folded(lines, inner.width.into()));
     }
