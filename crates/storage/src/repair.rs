@@ -97,6 +97,7 @@ pub fn replace_snapshot(directory: &Path, file: &SnapshotFile) -> Result<(), Fau
 }
 
 /// Keeps the snapshots of a data directory from being used for a rebuild.
+#[cfg(feature = "rocksdb")]
 pub(crate) fn set_aside_snapshots(directory: &Path) -> Result<(), Fault> {
     let mut snapshots = disk::list(&snapshot::directory(directory))?;
     snapshots.retain(|path| snapshot::is_finished(path));
