@@ -149,6 +149,7 @@ async fn a_restore_admits_the_first_operator_and_lists_what_it_undid() {
         "till suspend york/t1",
         "store suspend york",
         "store resume york",
+        "store edit york --name Jorvik",
         "user suspend kit",
         "user erase kit",
     ] {
@@ -177,15 +178,13 @@ async fn a_restore_admits_the_first_operator_and_lists_what_it_undid() {
     let expected = [
         "credential revoke mona",
         "till suspend york/t1",
-        "user suspend kit",
         "user remove kit",
         "user erase kit",
     ];
     assert_eq!(commands, expected, "{undone}");
-    assert!(
-        undone.stderr.contains("were lost: new") && undone.stderr.contains("1 × `resume`"),
-        "{undone}"
-    );
+    assert!(undone.stderr.contains("were lost: new"), "{undone}");
+    assert!(undone.stderr.contains("`store:york` changed (revision"), "{undone}");
+    assert!(undone.stderr.trim_end().ends_with(", name)"), "no other loss: {undone}");
     for command in commands {
         change(&pods, command);
     }

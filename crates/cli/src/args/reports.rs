@@ -96,12 +96,16 @@ pub enum AuditVerb {
         #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
         text: String,
     },
-    /// List the revocations, suspensions, removals and erasures that the last restore undid, each
-    /// with the command that repeats it
-    #[command(after_help = "Example:\n  bailiwick --profile shop audit undone audit.jsonl")]
+    /// List what the last restore undid: the commands that repeat the revocations, suspensions,
+    /// removals, erasures and moves of tills, and every other object that had changed
+    #[command(
+        after_help = "Example:\n  bailiwick --profile shop audit undone audit.jsonl audit.jsonl.1"
+    )]
     Undone {
-        /// The lost cluster's audit feed, or an `audit export` of all its organisations
-        file: PathBuf,
+        /// The lost cluster's audit feed, or an `audit export` of all its organisations; the files
+        /// may overlap and be in any order, but must have every entry since the backup
+        #[arg(required = true, value_name = "FILE")]
+        files: Vec<PathBuf>,
     },
     /// Verify the hash chain on every node, and count the redacted entries; exit with code 1 if an
     /// entry was altered or a node does not answer. Only a platform operator or an audit credential

@@ -74,7 +74,7 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a AuditVerb) -> Actio
         AuditVerb::Watch(args) => Action::Follow(Follow::Changes(args)),
         AuditVerb::Notify(args) => Action::Follow(Follow::Notices(args)),
         AuditVerb::Show { revision } => Action::query(show_entry(context, Revision(*revision))),
-        AuditVerb::Undone { file } => Action::query(undone::list(context, file)),
+        AuditVerb::Undone { files } => Action::query(undone::list(context, files)),
         AuditVerb::Verify => {
             Action::query(async { Ok(context.api.call(VerifyAuditRequest::new()).await?) })
         }

@@ -39,6 +39,7 @@ mod schedules;
 mod staff;
 mod strict_input;
 mod terminal;
+mod undone;
 mod usage;
 mod versions;
 mod words;
