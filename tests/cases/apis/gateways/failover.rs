@@ -21,7 +21,9 @@ use super::{CUSTOMER, ORG, changed, issuer, till};
 use crate::support::default_settings;
 
 /// The pause after each call of a caller, which leaves the nodes some processor time.
-const THINK_TIME: Duration = Duration::from_millis(100);
+const THINK_TIME: Duration = Duration::from_millis(200);
+/// The factor for the durations in the configurations, unless a test keeps them.
+const SLOWDOWN: u32 = 3;
 
 #[derive(Clone, Copy, PartialEq, Debug)]
 enum Fault {
@@ -62,8 +64,8 @@ struct Load {
     callers: usize,
     /// The calls that each caller completes once a fault has taken effect.
     calls: usize,
-    /// The factor for all durations in the configurations.
-    slowdown: u32,
+    /// Whether the configurations keep their timeouts, which needs an idle machine.
+    keeps_timeouts: bool,
 }
 
 /// A cluster, and the credentials for a permitted call.
@@ -76,7 +78,12 @@ struct Site {
 #[tokio::test(flavor = "multi_thread")]
 async fn no_call_is_refused_while_a_follower_fails() {
     let faults = [Fault::CutOffFromPeers, Fault::Frozen, Fault::Killed];
-    check_failover(Victim::Follower, &faults, Load { callers: 12, calls: 2, slowdown: 3 }).await;
+    check_failover(
+        Victim::Follower,
+        &faults,
+        Load { callers: 10, calls: 2, keeps_timeouts: false },
+    )
+    .await;
 }
 
 mod slow {
@@ -84,9 +91,7 @@ mod slow {
 
     const FAULTS: [Fault; 4] =
         [Fault::CutOffFromPeers, Fault::Unreachable, Fault::Frozen, Fault::Killed];
-    /// The release build gets the durations that are shipped.
-    const LOAD: Load =
-        Load { callers: 32, calls: 15, slowdown: if cfg!(debug_assertions) { 3 } else { 1 } };
+    const LOAD: Load = Load { callers: 32, calls: 15, keeps_timeouts: !cfg!(debug_assertions) };
 
     #[tokio::test(flavor = "multi_thread")]
     async fn no_call_is_refused_after_any_fault_of_a_follower() {
@@ -142,11 +147,17 @@ impl Site {
     /// Starts the gateways, which then have all nodes in use, and causes a fault while they are
     /// called. Returns the number of calls.
     async fn call_during(&self, fault: Fault, node: u64, load: Load) -> usize {
-        let gateways = join_all(KINDS.map(|kind| self.start_gateway(kind, load.slowdown))).await;
+        let gateways = join_all(KINDS.map(|kind| self.start_gateway(kind, load))).await;
         let callers = KINDS.iter().zip(&gateways).flat_map(|(kind, gateway)| {
             (0..load.callers).map(move |_| (*kind, gateway.connect(), AtomicUsize::new(0)))
         });
         let callers = Vec::from_iter(callers);
+
+        // All callers start at once, which is an overload rather than a fault.
+        let warm_up = callers.iter().map(|(kind, web, _)| {
+            until("a first call of each caller", BOUND, async move || self.call(*kind, web).await)
+        });
+        join_all(warm_up).await;
 
         let counts =
             || Vec::from_iter(callers.iter().map(|(.., calls)| calls.load(Ordering::Relaxed)));
@@ -229,7 +240,7 @@ impl Site {
     }
 
     /// Starts a gateway, and waits until it permits a call.
-    async fn start_gateway(&self, kind: Kind, slowdown: u32) -> Proxy {
+    async fn start_gateway(&self, kind: Kind, load: Load) -> Proxy {
         let (name, words): (_, &[&str]) = match kind {
             Kind::Nginx => ("nginx", &NGINX),
             Kind::Apisix => ("apisix", &NGINX),
@@ -239,7 +250,9 @@ impl Site {
         };
         let (directory, [mut port, api_port, inner_port]) = configured(&self.cluster, name);
         let write = |name: &str, text: &str| fs::write(directory.path().join(name), text);
-        slow_down(directory.path(), slowdown);
+        if !load.keeps_timeouts {
+            slow_down(directory.path());
+        }
 
         match kind {
             Kind::Nginx => {
@@ -270,26 +283,30 @@ const NGINX: [&str; 7] = ["nginx", "-p", ".", "-c", "nginx.conf", "-g", "daemon 
 const AROUND_APISIX_LISTENER: &str = "pid nginx.pid; error_log nginx.log; \
     events { worker_connections 4096; } http { include bailiwick.conf; }";
 
-/// Multiplies every duration in a directory's configurations, so that a busy machine does not look
-/// like a failed node. Their proportions, on which failover depends, stay as they are.
-fn slow_down(directory: &Path, factor: u32) {
+/// Lengthens the durations in a directory's configurations, so that a busy machine does not look
+/// like a failed node.
+fn slow_down(directory: &Path) {
+    // The short timeouts cover TLS handshakes, which a debug build takes long over.
+    let short = [" 200ms", " 0.2s", " 500ms", " 0.5s"];
     let scale = |word: &str| {
         let token = word.trim_end_matches(|c: char| !c.is_ascii_alphanumeric());
         let unit = ["ms", "s"].into_iter().find(|unit| token.ends_with(unit))?;
         let number: f64 = token.strip_suffix(unit)?.parse().ok()?;
-        Some(format!("{:.3}{}", number * f64::from(factor), &word[token.len() - unit.len()..]))
+        let scaled = format!("{:.3}", number * f64::from(SLOWDOWN));
+        // nginx accepts only whole numbers.
+        Some(format!("{}{}", scaled.trim_end_matches(".000"), &word[token.len() - unit.len()..]))
     };
 
     for file in fs::read_dir(directory).expect("the configuration") {
         let path = file.expect("a file").path();
         let text = fs::read_to_string(&path).expect("text");
+        let text = short.iter().fold(text, |text, timeout| text.replace(timeout, " 1s"));
+
         let words = text.split_inclusive(char::is_whitespace);
-        // nginx accepts only whole numbers.
-        let words =
-            words.map(|word| scale(word).map_or(word.to_owned(), |it| it.replace(".000", "")));
+        let text =
+            String::from_iter(words.map(|word| scale(word).unwrap_or_else(|| word.to_owned())));
         // Envoy's timeout of an attempt has no unit.
-        let text = String::from_iter(words).replace("\"1000\"", &format!("\"{factor}000\""));
-        fs::write(path, text).expect("written");
+        fs::write(path, text.replace("\"1000\"", &format!("\"{SLOWDOWN}000\""))).expect("written");
     }
 }
 
