@@ -175,12 +175,8 @@ async fn a_restore_admits_the_first_operator_and_lists_what_it_undid() {
     let commands = Vec::from_iter(
         undone.stdout.lines().flat_map(|it| it.strip_prefix("bailiwick --org shop ")),
     );
-    let expected = [
-        "credential revoke mona",
-        "till suspend york/t1",
-        "user remove kit",
-        "user erase kit",
-    ];
+    let expected =
+        ["credential revoke mona", "till suspend york/t1", "user remove kit", "user erase kit"];
     assert_eq!(commands, expected, "{undone}");
     assert!(undone.stderr.contains("were lost: new"), "{undone}");
     assert!(undone.stderr.contains("`store:york` changed (revision"), "{undone}");

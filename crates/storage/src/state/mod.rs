@@ -10,10 +10,10 @@ pub(crate) mod persist;
 mod pruning;
 #[cfg(feature = "rocksdb")]
 pub(crate) mod rebuild;
-pub(crate) mod scrub;
-pub(crate) mod stored;
 #[cfg(feature = "rocksdb")]
 pub(crate) mod replay;
+pub(crate) mod scrub;
+pub(crate) mod stored;
 
 use std::io;
 use std::sync::{Arc, OnceLock, Weak};
