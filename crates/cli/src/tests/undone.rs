@@ -166,6 +166,16 @@ fn a_store_whose_till_cannot_leave_is_only_suspended() {
 }
 
 #[test]
+fn a_new_till_with_the_old_id_of_a_moved_one_is_a_loss() {
+    let backup = Fake::acme();
+    let changes = ["till move north-7/t1 --to north-8", "till create north-7/t1"];
+    let lines = export(&changed(&backup, &changes));
+
+    let notes = assert_repeats(&restored(&backup, 50), &[&lines], &changes[..1]);
+    assert_has(&notes, "`till:north-7/t1` created");
+}
+
+#[test]
 fn no_store_is_removed_if_a_part_of_an_entry_is_missing() {
     let backup = Fake::acme();
     let lost = changed(&backup, &["store remove east-1", "undo"]);

@@ -205,7 +205,8 @@ impl Plan {
                 continue;
             }
 
-            let is_moved = moved.contains(&key(&object));
+            // A new till can have the ID that a moved one has in the backup.
+            let is_moved = object.is_moved() && moved.contains(&key(&object));
             let repeated_fields: &[&str] = match action(&object, removed) {
                 Some("revoke") => &["revoked"],
                 Some("suspend") => &["active", "status"],
