@@ -197,6 +197,17 @@ fn an_erasure_is_repeated_for_a_user_whom_the_backup_has_as_removed() {
 }
 
 #[test]
+fn a_key_that_only_the_unredacted_file_names_is_not_revoked() {
+    let backup = changed(&Fake::acme(), &["user create kit --name Kit --place org"]);
+    let lost = changed(&backup, &["credential create user laptop --user kit", "user remove kit"]);
+    let feed = export(&lost);
+    let redacted = export(&changed(&lost, &["user erase kit"]));
+
+    let files = [&redacted[..], &feed[feed.len() - 1..]];
+    assert_repeats(&restored(&backup, 50), &files, &["user remove kit", "user erase kit"]);
+}
+
+#[test]
 fn applications_directories_and_organisations_lose_their_access_again() {
     let start = [
         "application create erp --no-roles",

@@ -100,7 +100,8 @@ async fn removed_users(context: &Context<'_>, org: &OrgCode) -> Result<Vec<UserI
 
 impl Erasure {
     fn reveal(&self, entry: &mut Entry) {
-        // The real IDs of the user's credentials are unknown, but removing the user revokes them.
+        // A credential has another ID in the redacted entries, so it cannot be followed. Removing
+        // the user revokes it.
         entry.ignore_changes(|change| self.is_of_own_credential(change));
 
         let Some(user) = &self.user else { return };
@@ -115,7 +116,8 @@ impl Erasure {
     }
 
     fn is_of_own_credential(&self, change: &Change) -> bool {
-        let holder = change.after.get("user");
-        change.id.starts_with("credential:") && holder.is_some_and(|it| *it == self.pseudonym)
+        let Some(holder) = change.after.get("user") else { return false };
+        let is_user = self.user.as_ref().is_some_and(|user| holder == user.as_str());
+        change.id.starts_with("credential:") && (is_user || *holder == self.pseudonym)
     }
 }
