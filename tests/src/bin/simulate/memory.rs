@@ -28,7 +28,7 @@ pub fn flip_store(world: &World, machine: usize) {
 
     // SAFETY: the view keeps the store alive, and no other thread runs. Changing a shared value
     // behind the program's back is the fault that is simulated.
-    #[allow(unsafe_code)]
+    #[expect(unsafe_code, reason = "safe code cannot change a shared value")]
     unsafe {
         (&raw mut (*Arc::as_ptr(store).cast_mut()).active).write_volatile(false);
     }
