@@ -3,6 +3,7 @@
 //! ```text
 //! identity            the node and cluster that own the directory
 //! folders             the data directory on which each node was last seen
+//! dispute             exists while the history differs from a peer's, and no quorum has either
 //! confirmation        the age of the state
 //! raft/               the log, the vote, and the committed and purged markers
 //! state/current       the number of the current generation
@@ -65,6 +66,7 @@ impl DataDirectory {
     pub(crate) fn open_or_rebuild(&self) -> Result<Opened, Fault> {
         let log = Arc::new(RocksEngine::open(&self.path.join(create::RAFT), Database::Raft)?);
 
+        repair::migrate_request(&self.path)?;
         let damage = match repair::requested_rebuild(&self.path)? {
             Some(damage) => damage,
             None => match self.open(log.clone()) {

@@ -96,6 +96,18 @@ pub fn replace_snapshot(directory: &Path, file: &SnapshotFile) -> Result<(), Fau
     set_aside(directory, &others)
 }
 
+/// Converts the file with which release 9dcfe096 requests a rebuild without its own snapshot.
+#[cfg(feature = "rocksdb")]
+pub(crate) fn migrate_request(directory: &Path) -> Result<(), Fault> {
+    let request = directory.join("outvoted");
+    if !disk::exists(&request)? {
+        return Ok(());
+    }
+
+    set_aside_snapshots(directory)?;
+    disk::publish(&request, &directory.join(REQUEST))
+}
+
 /// Keeps the snapshots of a data directory from being used for a rebuild.
 #[cfg(feature = "rocksdb")]
 pub(crate) fn set_aside_snapshots(directory: &Path) -> Result<(), Fault> {

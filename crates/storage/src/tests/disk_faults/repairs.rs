@@ -93,9 +93,8 @@ async fn entries_that_conflict_with_a_peers_snapshot_are_dropped() {
     RaftLogStorageExt::<TypeConfig>::blocking_append(&mut store.log, uncommitted).await.unwrap();
     drop(store);
 
-    crate::repair::set_aside_snapshots(fixture.path()).unwrap();
-    crate::repair::request_rebuild(fixture.path(), &crate::Fault::corrupt("state", "test"))
-        .unwrap();
+    // Release 9dcfe096 leaves this file if it distrusts both its state and its snapshot.
+    std::fs::write(fixture.path().join("outvoted"), "the content differs").unwrap();
     let fault = Storage::open(fixture.path(), &owner()).err().unwrap();
     assert_eq!(fault.kind, FaultKind::DamagedState, "{fault}");
 
