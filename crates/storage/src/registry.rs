@@ -18,6 +18,9 @@ use crate::fault::{Fault, FaultKind, REPLACE_OR_RECOVER};
 /// The file's name in a data directory.
 const FILE: &str = "folders";
 const VERSION: u16 = 1;
+/// The file that holds the alarm of an unsettled difference from a peer's history. It is not a
+/// field of the record, which the preceding release decodes strictly.
+const DISPUTE: &str = "dispute";
 
 /// The number of recent starts whose nonces a node keeps and sends to its peers.
 const NONCES_KEPT: usize = 256;
@@ -162,7 +165,7 @@ fn read(file: &Path) -> Result<Option<Record>, Fault> {
 /// The data directories of this node and of the peers that it has seen.
 #[derive(Debug)]
 pub struct DirectoryRegistry {
-    file: PathBuf,
+    directory: PathBuf,
     own: String,
     record: Mutex<Record>,
     /// Whether `record` has changes that are not on disk.
@@ -193,7 +196,7 @@ impl DirectoryRegistry {
         disk::write_atomically(&file, &encode(&record))?;
 
         Ok(Self {
-            file,
+            directory: directory.to_owned(),
             own: record.own.to_string(),
             record: Mutex::new(record),
             is_dirty: AtomicBool::new(false),
@@ -216,7 +219,8 @@ impl DirectoryRegistry {
     /// Deletes the record of a stopped node whose directory is to start a new cluster, to which
     /// none of the recorded peers belongs.
     pub fn delete(directory: &Path) -> Result<(), Fault> {
-        disk::remove_and_sync(directory, FILE)
+        disk::remove_and_sync(directory, FILE)?;
+        disk::remove_and_sync(directory, DISPUTE)
     }
 
     /// The description of this node's directory that is sent to its peers.
@@ -236,6 +240,20 @@ impl DirectoryRegistry {
             self.is_dirty.store(true, Ordering::Release);
         }
         self.flush()
+    }
+
+    /// The difference from a peer's history that no quorum has settled, if there is one.
+    pub fn dispute(&self) -> Result<Option<String>, Fault> {
+        let bytes = disk::read_if_exists(&self.directory.join(DISPUTE))?;
+        Ok(bytes.map(|bytes| String::from_utf8_lossy(&bytes).into_owned()))
+    }
+
+    /// Durably records such a difference, or that it is settled.
+    pub fn set_dispute(&self, alarm: Option<&str>) -> Result<(), Fault> {
+        match alarm {
+            Some(alarm) => disk::write_atomically(&self.directory.join(DISPUTE), alarm.as_bytes()),
+            None => disk::remove_and_sync(&self.directory, DISPUTE),
+        }
     }
 
     /// Durably records that a peer has refused this directory. [`Self::start`] then refuses it too,
@@ -260,7 +278,7 @@ impl DirectoryRegistry {
         }
 
         let bytes = encode(&self.record.lock());
-        disk::write_atomically(&self.file, &bytes)
+        disk::write_atomically(&self.directory.join(FILE), &bytes)
             .inspect_err(|_| self.is_dirty.store(true, Ordering::Release))
     }
 

@@ -57,7 +57,7 @@ impl Consensus {
         pool: BackgroundPool,
     ) -> Result<(Self, BoxFuture<'static, ()>), BoxError> {
         let views = machine.views();
-        let dispute = Dispute::default();
+        let dispute = Dispute::new(peers.registry().dispute()?.map(Arc::new).into());
         let network = Network::new(peers.clone(), storage.clone(), dispute.clone());
 
         // Raft recovers here: it replays the entries that the log marks as committed, and that the

@@ -179,10 +179,10 @@ impl Divergence {
         let verdict = evaluate((id, own), &voters, &replies.into_iter().flatten().collect());
 
         match &verdict {
-            Verdict::Confirmed => self.consensus.dispute.store(None),
+            Verdict::Confirmed => self.set_dispute(None).await,
             // A dispute is not settled by the other node becoming unreachable.
             Verdict::Inconclusive => {}
-            Verdict::Disputed(nodes) => self.raise_dispute_alarm(own, nodes),
+            Verdict::Disputed(nodes) => self.raise_dispute_alarm(own, nodes).await,
             Verdict::Contradicted(nodes) => self.record_contradiction(own, nodes).await,
         }
         Some(verdict)
@@ -201,16 +201,31 @@ impl Divergence {
         Some((id, wire::decode::<Option<Digest>>(&reply).ok()??))
     }
 
-    fn raise_dispute_alarm(&self, own: Digest, nodes: &[u64]) {
+    async fn raise_dispute_alarm(&self, own: Digest, nodes: &[u64]) {
         let message = format!(
             "state divergence at revision {}: node {} and nodes {nodes:?} have different \
              histories, and no quorum has either, so this node serves nothing and sends no \
-             snapshot; start the other nodes. If the alarm stays, stop the wrong node, and restart \
-             the right one",
+             snapshot; start the other nodes. If the alarm stays, stop all nodes, and run \
+             `bailiwick-node force-new-cluster` on the one with the right history",
             own.revision, self.consensus.id
         );
-        if self.consensus.dispute.swap(Some(Arc::new(message.clone()))).is_none() {
+        if self.consensus.dispute.load().is_none() {
             warn!(head = hex::encode(own.head), "{message}");
+        }
+        self.set_dispute(Some(message)).await;
+    }
+
+    /// The record keeps a restart from settling a dispute in favour of the node that returns first.
+    async fn set_dispute(&self, alarm: Option<String>) {
+        let previous = self.consensus.dispute.swap(alarm.clone().map(Arc::new));
+        if previous.as_deref() == alarm.as_ref() {
+            return;
+        }
+
+        let peers = self.consensus.peers.clone();
+        let writing = spawn_blocking(move || peers.registry().set_dispute(alarm.as_deref()));
+        if let Ok(Err(fault)) = writing.await {
+            warn!(error = %fault, "cannot record whether the history is in dispute");
         }
     }
 

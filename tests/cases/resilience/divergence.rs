@@ -163,13 +163,21 @@ async fn two_nodes_that_differ_decide_nothing_and_copy_their_state_to_no_third()
     .await;
     assert!(status(cluster.node(lagging)).await.revision < own.revision);
     let alarms = status(cluster.node(right)).await.alarms;
-    assert!(alarms.iter().any(|alarm| alarm.contains("stop the wrong node")), "{alarms:?}");
+    assert!(alarms.iter().any(|alarm| alarm.contains("force-new-cluster")), "{alarms:?}");
+
+    // A restart while the other side is down settles nothing.
+    cluster.stop(right);
+    cluster.stop(wrong);
+    cluster.start_node(wrong).await;
+    let alarms = status(cluster.node(wrong)).await.alarms;
+    assert!(alarms.iter().any(|alarm| alarm.contains("state divergence")), "{alarms:?}");
 
     cluster.stop(wrong);
-    cluster.stop(right);
+    cluster.stop(lagging);
+    let config = format!("--config={}", cluster.config(right).display());
+    cluster.node_cli().expect(0, &["force-new-cluster", &config, "--confirm", "tests"]);
     cluster.start_node(right).await;
-    assert_reason(cluster.node(lagging), "till:s65/t1", "permit_group").await;
-    assert!(refusal(cluster.node(wrong)).await.contains("state diverged"));
+    assert_reason(cluster.node(right), "till:s65/t1", "permit_group").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
