@@ -33,8 +33,10 @@ fn short_log() -> Settings {
     settings
 }
 
+/// Waits for a node that is still starting.
 async fn status(node: &Node) -> NodeStatus {
-    node.caller.status(false).await.expect("a status")
+    let ask = async || node.caller.status(false).await.map_err(|error| error.to_string());
+    until("a status", BOUND, ask).await
 }
 
 async fn assert_reason(node: &Node, subject: &str, expected: &str) {
@@ -149,6 +151,7 @@ async fn two_nodes_that_differ_decide_nothing_and_copy_their_state_to_no_third()
     cluster.start_node(right).await;
     for node in [right, wrong] {
         cluster.node(node).process.wait_for_log("state divergence").await;
+        status(cluster.node(node)).await;
 
         let check = check_of(ORG, "till:s65/t1", "GET", "/v2/tasks", At::Local);
         let reply = cluster.node(node).caller.check(check).await.expect("a reply");

@@ -260,7 +260,7 @@ async fn a_removed_or_empty_node_never_answers() {
 
     progress.phase("a node that was never added");
     let empty = cluster.add_node();
-    readyz(&cluster, empty, 503, NOT_MEMBER).await;
+    readyz(&cluster, empty, 503, "this node has no data").await;
     cluster.node(empty).process.kill();
 
     progress.phase("a node is removed while it is down, and learns that from the others");

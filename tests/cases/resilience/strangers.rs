@@ -60,7 +60,11 @@ async fn no_client_uses_a_member_that_has_become_a_cluster_of_its_own() {
     for peer in [1, 2] {
         let status = cli.at(&[cluster.node(peer).client_addr.clone()]).run(&["cluster", "status"]);
         assert!(status.stdout.contains("node 3 is in another cluster"), "{status}");
-        cluster.node(peer).process.wait_for_log("node 3 belongs to another cluster").await;
+        cluster
+            .node(peer)
+            .process
+            .wait_for_log("the listening node belongs to another cluster")
+            .await;
     }
     let status = cli.expect(0, &["--json", "cluster", "status"]);
     assert_eq!(status.json()["nodes"][2]["state"], "foreign");
