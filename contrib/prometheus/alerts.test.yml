@@ -73,7 +73,7 @@ tests:
           - exp_labels: { severity: warning, job: bailiwick, instance: n2 }
             exp_annotations:
               summary: n2 is not ready
-              runbook: docs/operations/troubleshooting.md#a-node-is-not-ready
+              runbook: docs/operations/failures.md#a-node-is-not-ready
       - { alertname: BailiwickNoLeader, eval_time: 10m }
       - { alertname: BailiwickUnavailable, eval_time: 10m }
 
@@ -549,7 +549,7 @@ tests:
           - exp_labels: { severity: critical, job: bailiwick }
             exp_annotations:
               summary: bailiwick rejects the credential of a gateway
-              runbook: docs/operations/troubleshooting.md#a-gateway-rejects-calls
+              runbook: docs/operations/failures.md#a-gateway-rejects-calls
       - alertname: BailiwickAuthenticationFailures
         eval_time: 35m
         exp_alerts:
@@ -573,7 +573,7 @@ tests:
           - exp_labels: { severity: critical, job: bailiwick }
             exp_annotations:
               summary: bailiwick returns 503 for more than 1% of gateway requests
-              runbook: docs/operations/troubleshooting.md#a-gateway-rejects-calls
+              runbook: docs/operations/failures.md#a-gateway-rejects-calls
 
   - name: an outage of two minutes has ended
     interval: 1m

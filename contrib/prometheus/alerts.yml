@@ -64,7 +64,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} is not ready"
-          runbook: docs/operations/troubleshooting.md#a-node-is-not-ready
+          runbook: docs/operations/failures.md#a-node-is-not-ready
 
       - alert: BailiwickPeerUnreachable
         expr: count by (job, cluster, namespace, service, peer) (bailiwick_peer_up == 0)
@@ -278,7 +278,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.job }} rejects the credential of a gateway"
-          runbook: docs/operations/troubleshooting.md#a-gateway-rejects-calls
+          runbook: docs/operations/failures.md#a-gateway-rejects-calls
 
       # The window is shorter than the delay, so that an outage that has ended does not fire it.
       - alert: BailiwickGatewayErrors
@@ -293,7 +293,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.job }} returns 503 for more than 1% of gateway requests"
-          runbook: docs/operations/troubleshooting.md#a-gateway-rejects-calls
+          runbook: docs/operations/failures.md#a-gateway-rejects-calls
 
       - alert: BailiwickThrottling
         expr: |

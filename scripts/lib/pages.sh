@@ -3,7 +3,7 @@
 
 # The pages that continue docs/operations/deploy.md, in their order.
 # shellcheck disable=SC2034
-runbooks=(docs/operations/{monitoring,audit-feed,members,backup,certificates,credentials,upgrade,troubleshooting}.md)
+runbooks=(docs/operations/{monitoring,audit-feed,members,backup,certificates,credentials,upgrade,failures}.md)
 
 # script_start WORK: prints the start of a script. On exit, the script stops its background jobs and
 # waits for them, because they write to the directory that is deleted next.
