@@ -1,4 +1,4 @@
-# Envoy authorizes each request with Bailiwick over gRPC. docs/guides/envoy.md explains how to get
+# Envoy authorizes each request with Bailiwick over gRPC. docs/guides/gateways.md says how to get
 # `bailiwick-ca.pem` and the gateway's key.
 # Tested with Envoy 1.40. No setting here depends on `max_interval` being the timeout of an attempt,
 # which ends with 1.41, so the file should suit that version too.
