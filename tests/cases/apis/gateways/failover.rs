@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 
 use super::proxies::{CADDY, ENVOY, Proxy, TRAEFIK, api, configured, is_installed};
 use super::{CUSTOMER, ORG, changed, issuer, till};
-use crate::support::default_settings;
+use crate::support::{default_settings, settings};
 
 /// The pause after each call of a caller, which leaves the nodes some processor time.
 const THINK_TIME: Duration = Duration::from_millis(200);
@@ -84,6 +84,38 @@ async fn no_call_is_refused_while_a_follower_fails() {
         Load { callers: 10, calls: 2, keeps_timeouts: false },
     )
     .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_scim_proxy_sends_no_write_to_a_frozen_node() {
+    let progress = Progress::begin();
+    if !is_installed("nginx") {
+        return progress.skipped("nginx is not installed: run scripts/test");
+    }
+    let cluster = Cluster::start(settings()).await;
+    let (directory, [.., port]) = configured(&cluster, "nginx");
+
+    // The proxy's public certificate is not under test.
+    let text = fs::read_to_string(directory.path().join("scim.conf")).expect("text");
+    let text = text.replace(" ssl;", ";").replace("ssl_certificate", "#");
+    fs::write(directory.path().join("nginx.conf"), text).expect("written");
+    let mut command = Program::new(NGINX[0]);
+    command.args(&NGINX[1..]);
+    let proxy = Proxy::start(command, &Token::generate(), directory, port);
+
+    // Only a node answers 401. nginx takes the nodes in turn, so three calls reach each of them.
+    let write = async || match proxy.call("POST", "/scim/v2/Users", &[]).await? {
+        (401, _) => Ok(()),
+        (status, body) => Err(format!("{status} {body}")),
+    };
+    for _ in cluster.nodes() {
+        until("a node's answer", BOUND, write).await;
+    }
+
+    cluster.others(cluster.leader().await)[0].process.pause();
+    for _ in cluster.nodes() {
+        write().await.expect("another node answers");
+    }
 }
 
 mod slow {
