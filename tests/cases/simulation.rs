@@ -43,7 +43,8 @@ test_each! {
     allocator_randomness covered_snapshot deaf_leader deposed_leader failed_transfer false_alarm
     follower_erasure follower_faults follower_offline freed_disk hung_disk interrupted_raise
     interrupted_removal killed_leader killed_leader_of_five majority_lost schedules shorter_log
-    slow_disks slow_failover uncommitted_promotion unreachable_node wiped_voter wrong_object
+    slow_disks slow_failover uncommitted_promotion unreachable_node unsynced_state wiped_voter
+    wrong_object
 }
 
 async fn run_scenario(name: &str) {
@@ -74,6 +75,15 @@ fn the_scenarios_of_lost_data_fail_if_an_empty_node_is_trusted() {
         let (has_passed, printed) = simulate(&[scenario, "--seed=1"], "trust-empty-node");
         assert!(!has_passed && printed.contains("FAILED on "), "{scenario}: {printed}");
     }
+}
+
+/// Random faults rarely reach this bug, because a snapshot is never ahead of the written state.
+#[cfg(debug_assertions)]
+#[test]
+fn the_scenario_of_an_unsynced_state_fails_if_the_log_is_purged_early() {
+    let arguments = ["--scenario=unsynced-state", "--seed=1"];
+    let (has_passed, printed) = simulate(&arguments, "purge-before-flush");
+    assert!(!has_passed && printed.contains("but the log was purged"), "{printed}");
 }
 
 /// Only `scripts/test --all` runs these. The release build has no planted bugs.
@@ -123,7 +133,6 @@ mod slow {
             Planted::SkipReadQuorum,
             Planted::LateFreshness,
             Planted::ScheduleStaysPending,
-            Planted::PurgeBeforeFlush,
             Planted::ApplyBeforeSync,
             Planted::TrustEmptyNode,
         ] {

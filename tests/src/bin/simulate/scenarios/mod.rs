@@ -27,6 +27,8 @@ pub enum Scenario {
     HungDisk,
     /// Changes resume soon after a follower's disk has space again
     FreedDisk,
+    /// A follower that is short of space keeps the log entries that its state has not synced
+    UnsyncedState,
     /// Syncs of 500 ms elect a leader, and fail no check
     SlowDisks,
     /// Changes resume within half a second after the leader of three nodes is killed
@@ -74,7 +76,7 @@ pub enum Scenario {
 impl Scenario {
     pub fn settings(self) -> Settings {
         let config = match self {
-            Self::CoveredSnapshot | Self::WrongObject => {
+            Self::CoveredSnapshot | Self::UnsyncedState | Self::WrongObject => {
                 "raft = { snapshot_log_bytes = 1, log_keep_entries = 0 }"
             }
             Self::UnreachableNode => "serve_stale_ms = 60000",
@@ -95,6 +97,7 @@ impl Scenario {
             Self::MajorityLost => outages::majority_lost(world, workload).await,
             Self::HungDisk => outages::hung_disk(world, workload).await,
             Self::FreedDisk => outages::freed_disk(world, workload).await,
+            Self::UnsyncedState => outages::unsynced_state(world, workload).await,
             Self::SlowDisks => outages::slow_disks(world, workload).await,
             Self::KilledLeader | Self::KilledLeaderOfFive => {
                 failover::killed_leader(world, workload).await

@@ -5,6 +5,7 @@ use std::time::Duration;
 use bailiwick_client::Change;
 use bailiwick_rpc::api::At;
 use bailiwick_rpc::net::Net;
+use bailiwick_storage::engine::Database;
 use bailiwick_tests::harness::seed;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::{sleep, timeout};
@@ -82,6 +83,26 @@ pub async fn hung_disk(world: &'static World, workload: &Workload) {
     hang.end(world).await;
     world.start_node(leader);
     world.converge().await;
+}
+
+pub async fn unsynced_state(world: &'static World, workload: &Workload) {
+    let [leader, follower, _] = roles(world);
+    // A power loss sometimes spares the unsynced writes.
+    for _ in 0..3 {
+        // The state is synced once a second, so the second change is only written.
+        change(world, workload, leader).await;
+        sleep(Duration::from_millis(100)).await;
+        let hang = Fault::HungDatabase(follower, Database::State);
+        hang.begin(world).await;
+        change(world, workload, leader).await;
+
+        // A snapshot is due, and without space the follower purges all that it covers.
+        sleep(Duration::from_secs(2)).await;
+        Fault::FullDisk(vec![follower], 1).inject(world, Duration::from_secs(2)).await;
+        hang.end(world).await;
+        world.converge().await;
+        sleep(Duration::from_secs(3)).await;
+    }
 }
 
 pub async fn slow_disks(world: &'static World, workload: &Workload) {
