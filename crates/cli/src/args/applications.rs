@@ -13,8 +13,8 @@ use crate::parse::{parse_lifetime, parse_switch};
 /// Options for a new key. The key is generated locally, and only its hash is sent to the cluster.
 #[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
 pub struct KeyFlags {
-    /// Time until the key expires, from 1d to 366d [default: the previous key's lifetime, or no
-    /// expiry]
+    /// Time until the key expires, from 1d to 366d [default: no expiry for a first key, and the
+    /// previous key's lifetime in a rotation]
     #[arg(long = "key-ttl", alias = "key-lasts", value_name = "DURATION", value_parser = parse_lifetime)]
     pub key_lasts: Option<Duration>,
     /// Key ID, unique in the cluster [default: derived from the application ID]

@@ -16,8 +16,8 @@ pub struct DirectoryKeyFlags {
     /// printing it
     #[arg(long, value_name = "FILE")]
     pub token_out: Option<PathBuf>,
-    /// Time until the key expires, from 1d to 366d [default: the previous key's lifetime, or no
-    /// expiry]
+    /// Time until the key expires, from 1d to 366d [default: no expiry for a first key, and the
+    /// previous key's lifetime in a rotation]
     #[arg(long, value_name = "DURATION", value_parser = parse_lifetime)]
     pub key_ttl: Option<Duration>,
     /// Key ID, unique in the cluster [default: derived from the directory ID]

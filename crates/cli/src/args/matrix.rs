@@ -131,7 +131,7 @@ pub struct MatrixFlags {
     /// CSV column delimiter, such as `;` or `tab`; implies --csv [default: `,`]
     #[arg(long, value_name = "CHARACTER", value_parser = parse_delimiter)]
     pub delimiter: Option<u8>,
-    /// Write CSV, or JSON with --json, to a new file; an existing file is never overwritten
+    /// Write to a new .csv, .tsv or .json file; an existing file is never overwritten
     #[arg(long, value_name = "FILE")]
     pub out: Option<PathBuf>,
 }

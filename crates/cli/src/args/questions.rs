@@ -112,7 +112,7 @@ pub struct WhoCan {
     /// Print CSV, with one row for each subject, grant and place
     #[arg(long)]
     pub csv: bool,
-    /// Write the CSV to this file (JSON with --json)
+    /// Write to this .csv or .json file
     #[arg(long, value_name = "FILE")]
     pub out: Option<PathBuf>,
 }

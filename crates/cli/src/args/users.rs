@@ -154,12 +154,12 @@ pub enum UserVerb {
         #[arg(long = "to", alias = "to-place", value_name = "PLACE")]
         to_place: PlaceName,
     },
-    /// Remove a user; this cannot be undone, and the ID cannot be reused
+    /// Remove a user and their assignments; this cannot be undone, and the ID cannot be reused
     #[command(after_help = "Example:\n  bailiwick --dev user remove bob --dry-run")]
     Remove {
         /// User, by ID, external ID or email address
         id: String,
-        /// Also remove all of the user's assignments
+        /// Has no effect on a user, whose assignments are always removed
         #[arg(long)]
         force: bool,
     },
@@ -208,13 +208,13 @@ pub enum UserVerb {
     /// An admin can suspend the users whom they manage. Only an owner can resume a user.
     #[command(after_help = "Example:\n  bailiwick --dev user suspend bob --reason 'left'")]
     Suspend {
-        /// User ID
+        /// User, by ID, external ID or email address
         id: String,
     },
     /// Resume a suspended user; only an owner can do this
     #[command(after_help = "Example:\n  bailiwick --dev user resume bob")]
     Resume {
-        /// User ID
+        /// User, by ID, external ID or email address
         id: String,
     },
 }
