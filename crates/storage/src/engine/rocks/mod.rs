@@ -162,7 +162,9 @@ impl Engine for RocksEngine {
             return Ok(());
         }
 
+        // Snapshots and scrubs scan whole tables, which would displace every cached block.
         let mut read = ReadOptions::default();
+        read.fill_cache(false);
         read.set_iterate_lower_bound(from);
         read.set_iterate_upper_bound(to);
         let mut rows = self.db.raw_iterator_cf_opt(self.family(space)?, read);

@@ -6,7 +6,10 @@ use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 use parking_lot::Mutex;
-use rocksdb::{ColumnFamilyDescriptor, DB, DBRecoveryMode, DEFAULT_COLUMN_FAMILY_NAME, Options};
+use rocksdb::{
+    BlockBasedOptions, Cache, ColumnFamilyDescriptor, DB, DBRecoveryMode,
+    DEFAULT_COLUMN_FAMILY_NAME, Options,
+};
 
 use super::checksum::{self, Checksum, StoredChecksum};
 use super::sync_mark::SyncMark;
@@ -25,6 +28,8 @@ const LOG_MEMTABLE_BYTES: usize = 8 << 20;
 /// The total size of a database's WAL files. Without a limit, the rarely flushed `marks` family
 /// would keep every file that it has a record in.
 const WAL_BYTES_MAX: u64 = 4 * LOG_MEMTABLE_BYTES as u64;
+/// The size of a database's block cache. Checks never read a database, so it can be small.
+const BLOCK_CACHE_BYTES: usize = 8 << 20;
 /// The threads for one database's flushes and compactions, which share the machine with requests.
 const BACKGROUND_JOBS: i32 = 2;
 /// The number of RocksDB's diagnostic log files that are kept, and the size of each.
@@ -218,14 +223,22 @@ fn options(database: Database) -> Options {
 }
 
 fn families(database: Database) -> impl Iterator<Item = ColumnFamilyDescriptor> {
+    // By default, each family has a cache of 32 MiB. A cache must not outlive its database, or a
+    // later verification would read its blocks instead of the disk.
+    let cache = Cache::new_lru_cache(BLOCK_CACHE_BYTES);
+
     let names = database.spaces().iter().map(|space| space.name());
     names
         .chain([DEFAULT_COLUMN_FAMILY_NAME])
-        .map(move |name| ColumnFamilyDescriptor::new(name, family_options(database)))
+        .map(move |name| ColumnFamilyDescriptor::new(name, family_options(database, &cache)))
 }
 
-fn family_options(database: Database) -> Options {
+fn family_options(database: Database, cache: &Cache) -> Options {
+    let mut tables = BlockBasedOptions::default();
+    tables.set_block_cache(cache);
+
     let mut options = Options::default();
+    options.set_block_based_table_factory(&tables);
     options.set_compression_type(rocksdb::DBCompressionType::Lz4);
     options.set_write_buffer_size(match database {
         Database::Raft => LOG_MEMTABLE_BYTES,
