@@ -15,7 +15,7 @@ pub const RULES: u32 = 15;
 /// without asking the members, so every peer and follower must support it.
 pub const WRITABLE_MIN: ClusterVersion = ClusterVersion::V5;
 
-/// A cluster version. Nothing lowers it. A leader plans only at version 5, so versions 1 to 4
+/// A cluster version. Nothing lowers it. A leader plans only from version 5 on, so versions 1 to 4
 /// describe data that older releases have stored.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(transparent)]
@@ -34,6 +34,9 @@ impl ClusterVersion {
     pub const V4: Self = Self(4);
     /// Rules store their local limits. Decisions read only the rules derived from them.
     pub const V5: Self = Self(5);
+    /// The state records what a sync gave or suspended, hashes of the identifiers of removed users,
+    /// and the place of a gateway's key.
+    pub const V6: Self = Self(6);
 
     /// Rejects a change that needs a newer version than this one, which is the cluster's.
     pub fn require(self, needed: Self) -> Result<(), Rejection> {
@@ -72,7 +75,7 @@ pub struct VersionRange {
 
 impl VersionRange {
     /// The range of this build.
-    pub const SUPPORTED: Self = Self { min: ClusterVersion::V1, max: ClusterVersion::V5 };
+    pub const SUPPORTED: Self = Self { min: ClusterVersion::V1, max: ClusterVersion::V6 };
 
     /// Whether the range includes a version.
     pub fn contains(self, version: ClusterVersion) -> bool {
