@@ -54,7 +54,7 @@ rules:
   approve:
     group: managers
     allow: refund/approve
-    if: [resource.amount <= resource.paid, resource.soldBy != subject]
+    if: [resource.amount >= -1000000, resource.amount <= resource.paid, resource.soldBy != subject]
   approve-excess:
     group: auditors
     allow: refund/approve
@@ -112,11 +112,11 @@ rules:
   sample-number-below:
     group: samplers
     allow: sample/number-below
-    if: [resource.v < 19.99]
+    if: [resource.v >= -9999999999999999999, resource.v < 19.99]
   sample-number-up-to:
     group: samplers
     allow: sample/number-up-to
-    if: [resource.v <= 19.99]
+    if: [resource.v >= -9999999999999999999, resource.v <= 19.99]
   sample-number-above:
     group: samplers
     allow: sample/number-above
@@ -136,7 +136,7 @@ rules:
   sample-pair-up-to:
     group: samplers
     allow: sample/pair-up-to
-    if: [resource.v <= resource.w]
+    if: [resource.v >= -9999999999999999999, resource.v <= resource.w]
   sample-pair-above:
     group: samplers
     allow: sample/pair-above

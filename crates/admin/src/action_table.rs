@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use bailiwick_policy::action_table::{Condition, PropertySource, Row, Scalar};
-use bailiwick_policy::condition::{is_misleading, parse_all};
+use bailiwick_policy::condition::{is_foreign_subject, is_misleading, parse_all};
 use bailiwick_policy::name::abbreviate;
 use bailiwick_policy::report::document::ActionTablePart;
 use serde_json::Value;
@@ -78,6 +78,7 @@ fn is_expression(value: &str) -> bool {
         && (value.starts_with(['<', '>', '=', '!'])
             || value.split_once("..").is_some_and(|(low, high)| is_bound(low) && is_bound(high))
             || value.split([' ', ',', '&', '|', '[']).any(is_property)
+            || is_foreign_subject(value)
             || is_misleading(value))
 }
 
@@ -166,6 +167,7 @@ mod tests {
             ("read[resource.a=1 && action.b=2]=a.read", "only one property for equality"),
             ("read[resource.a=1][resource.b=2]=a.read", "only one property for equality"),
             ("read[resource.owner=subject]=a.read", "with a constant"),
+            ("read[resource.owner=principal]=a.read", "with a constant"),
             ("read[resource.owner=subject.id]=a.read", "with a constant"),
             ("read[resource.paid=resource.due]=a.read", "with a constant"),
             ("read=a.read if resource.owner != subject", "would be compared as text"),

@@ -2,6 +2,7 @@
 
 pub(crate) mod action_tables;
 pub(crate) mod catalogue;
+pub(crate) mod conditions;
 pub(crate) mod controls;
 pub(crate) mod groups;
 pub(crate) mod hours;

@@ -1,13 +1,17 @@
 //! Audit entries for operations on the cluster that change no object: raising the cluster version,
-//! and changing the members. Such an entry has a revision of its own, and no changes.
+//! and changing the members. Such an entry has a revision of its own, and no changes. The upgrade
+//! to version 6 is preceded by entries that convert unlinked copies of rules.
 
 use std::sync::Arc;
 
 use bailiwick_model::command::{Actor, CLUSTER_LABEL};
-use bailiwick_model::effects::{AuditHeader, Step};
+use bailiwick_model::effects::{AuditHeader, Step, Write};
 use bailiwick_model::ids::{RequestId, Revision, Tick};
 use bailiwick_model::outcome::{Outcome, Recorded};
 use bailiwick_model::state::State;
+
+use crate::access::limits::conversion::convert_exactly;
+use crate::draft::Draft;
 
 /// An operation on the cluster. The caller has authorized it.
 #[derive(Clone, Debug)]
@@ -46,6 +50,31 @@ impl ClusterEvent {
             forget_upto: None,
             erasure: None,
         }
+    }
+
+    /// The steps that convert unlinked copies into local limits, one for each rule. They change no
+    /// decision. Each is valid only after the previous ones, so the last ones can be left out.
+    pub fn conversions(&self, state: &State) -> Vec<Step> {
+        let mut tip = state.clone();
+        let mut steps = Vec::new();
+        for rule in state.orgs.values().flat_map(|org| org.written_rules()) {
+            let mut step = self.step(&tip);
+            let mut draft = Draft::new(&tip, step.tick, label_of(&tip, &self.actor));
+            if convert_exactly(&mut draft, &rule).is_none() {
+                continue;
+            }
+
+            step.writes = Write::from_changes(draft.changes());
+            step.audit = step.audit.map(|header| AuditHeader {
+                org: Some(rule.org.clone()),
+                command: "rule limit".into(),
+                reason: Some("the cluster upgrade converts unlinked copies".into()),
+                ..header
+            });
+            tip.apply_step(&step);
+            steps.push(step);
+        }
+        steps
     }
 
     /// Like [`Self::step`], but also records the request ID. Returns `None` for a retry.

@@ -102,6 +102,11 @@ async fn users_are_erased_from_the_data_of_4a0de200() {
 }
 
 #[tokio::test]
+async fn the_upgrade_converts_the_unlinked_copies_in_the_data_of_6c001bde() {
+    data::check_conversion(&Release::new("6c001bde"), &programs()).await;
+}
+
+#[tokio::test]
 async fn a_whole_log_of_cluster_version_1_replays_to_its_recorded_history() {
     formats::check_version_1_log(&programs()).await;
 }

@@ -43,7 +43,7 @@ fn every_section_and_field_is_listed() {
         part::<Exclusion>("exclusions"),
         part::<ControlInFile>("access-controls"),
         part::<UserGroupInFile>("user-groups"),
-        part::<RulePart>("rules"),
+        part::<RuleInFile>("rules"),
         part::<SetInFile>("permission-sets"),
         part::<RoleInFile>("roles"),
         part::<StoreInFile>("stores"),

@@ -4,4 +4,4 @@
 todo store create dover --name Dover --time-zone Europe/London
 todo store hours set store:dover --open 'Mon-Sun 00:00-24:00'
 todo rule create till-refund --group 'Todo editors' --allow refund/issue \
-    --if 'resource.amount <= 50' --if 'resource.soldBy != subject' --if 'store is open'
+    --if 'resource.amount in 0..50' --if 'resource.soldBy != subject' --if 'store is open'

@@ -15,7 +15,7 @@ rules:
   receipt:
     group: cashiers
     allow: refund/issue
-    if: [resource.amount <= resource.paid, resource.soldBy != subject]
+    if: [resource.amount >= 0, resource.amount <= resource.paid, resource.soldBy != subject]
   till:
     group: cashiers
     allow: refund/issue

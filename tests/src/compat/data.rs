@@ -269,6 +269,35 @@ pub async fn check_erasure(release: &Release, programs: &Programs) {
     sandbox.run_node_command(&["backup", "verify", "after"]).await;
 }
 
+/// Asserts that the upgrade links the copies that cluster version 4 stored as local limits, and
+/// that those which a schedule changes cannot be left behind.
+pub async fn check_conversion(release: &Release, programs: &Programs) {
+    let sandbox = Sandbox::new(release, programs, 1).await;
+    let node = start_from(&sandbox, STOPPED).await;
+    let mut shell = Shell::new(&sandbox, Detail::Shape);
+
+    let edit = "rule edit pay-out --add-if 'context.mfa = true' --yes";
+    for (command, exit) in [
+        (edit, 1),
+        ("cluster upgrade --yes", 0),
+        ("check tia cash/pay-out amount=30", 0),
+        ("check tia cash/pay-out amount=31", 3),
+        (edit, 0),
+        ("check tia cash/pay-out amount=30", 3),
+        ("check tia cash/pay-out amount=30 context.mfa=true", 0),
+        ("--org haven rule edit till-refund --add-if 'context.mfa = true' --yes", 1),
+        ("--org haven check dee refund/issue amount=30", 0),
+        ("--org haven rule remove till-refund --yes", 0),
+        ("--org haven check dee refund/issue amount=30", 3),
+    ] {
+        let result = shell.run(&format!("bailiwick {command}")).await;
+        assert_eq!(result["exit"], exit, "{command}: {result}");
+    }
+
+    node.stop().await;
+    sandbox.run_node_command(&["audit", "verify", "--data", DATA]).await;
+}
+
 /// Asserts that a node answers the recorded queries, resolves what is pending, takes a write, and
 /// leaves an intact audit log.
 async fn check_serves(sandbox: &Sandbox, node: Node) {

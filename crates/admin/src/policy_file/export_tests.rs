@@ -33,7 +33,8 @@ const FILES: [&str; 18] = [
     "user-groups: {people-1: {permission-sets: [{id: SET, at: ['zone:ZONE'], until: TIME}]}}",
     "modules: {Till/Drawer: VE}\npermission-sets: {SET: {grants: {Till/Drawer: V}}}",
     "action-tables: {wish: {creator-property: by, properties: {resource.amount: number}, rows: [\
-     {action: grant, require: [resource.amount <= 50.10, creator != subject], scopes: [SCOPE]}, \
+     {action: grant, scopes: [SCOPE], \
+     require: [resource.amount >= 0, resource.amount <= 50.10, creator != subject]}, \
      {action: grant, require: [time in Mon-Fri 08:00-20:00], scopes: [wish.wish_manage]}]}}",
     "access-controls: {control-1: {scopes: [SCOPE, wish.wish_manage]}}",
     "users: {USER: {name: TEXT, external-id: TEXT, service-account: FLAG}}",

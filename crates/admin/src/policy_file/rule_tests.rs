@@ -56,16 +56,39 @@ fn policy(backend: &TestBackend) -> Value {
 }
 
 #[test]
-fn an_entry_replaces_the_whole_rule_in_its_stored_form() {
+fn an_entry_changes_the_given_fields_in_their_stored_form() {
     let backend = chain();
     let file = "rules: {till: {group: managers, allow: refund/void, at: ['zone:kent', org], \
                 except: ['store:rye', 'store:deal', 'store:rye']}}";
     apply(&backend, file, false);
 
-    let except = ["store:deal", "store:rye"];
-    let expected = json!({"group": "managers", "allow": "refund/void", "except": except});
+    let expected = json!({
+        "group": "managers", "allow": "refund/void", "if": ["store is open"], "at": ["org"],
+        "except": ["store:deal", "store:rye"], "from": null, "until": null,
+    });
     assert_eq!(policy(&backend)["rules"]["till"], expected);
     assert!(apply(&backend, file, false).is_empty());
+}
+
+#[test]
+fn only_an_explicit_value_lifts_a_restriction_of_a_rule() {
+    let backend = chain();
+    let original = policy(&backend);
+    apply(
+        &backend,
+        "rules: {till: {at: ['zone:kent'], from: 2039-01-01, until: 2040-01-01}}",
+        false,
+    );
+    assert!(
+        apply(&backend, "rules: {till: {group: cashiers, allow: refund/issue}}", true).is_empty()
+    );
+
+    apply(&backend, "rules: {till: {if: [], except: []}}", false);
+    let lifted = &policy(&backend)["rules"]["till"];
+    assert_eq!([&lifted["if"], &lifted["except"]], [&json!([]); 2]);
+
+    apply(&backend, &original.to_string(), false);
+    assert_eq!(policy(&backend), original);
 }
 
 #[test]

@@ -16,7 +16,7 @@ pub enum RuleVerb {
 Tests:
   resource.amount in 0..50          A number within two inclusive bounds
   resource.currency = GBP           A property compared with a constant
-  resource.amount <= resource.paid  Two numbers compared with each other
+  resource.amount <= resource.paid  Two numbers compared; an upper limit needs a lower one too
   creator != subject                The subject did not create the resource
   context.cashier != subject        A property names someone other than the subject
   store is open                     The request's store is open: see `store hours set`
@@ -27,7 +27,10 @@ Examples:
   bailiwick --dev rule create desk-refund --group 'Service desk' --allow refund/issue --if 'resource.amount in 0..50' --if 'store is open'
   bailiwick --dev check bob refund/issue amount=20 --place north-7")]
     Create(NewRule),
-    /// Change a rule; --if, --place and --except-place replace their whole list
+    /// Change the given parts of a rule, and keep the others
+    ///
+    /// --if, --place and --except-place give a whole list. One that omits a condition needs --no-if
+    /// too, and one that omits an exception needs --no-except-place.
     #[command(after_help = "\
 Examples:
   bailiwick --dev rule edit desk-refund --up-to 80
@@ -120,13 +123,13 @@ pub struct EditRule {
     #[arg(long, value_name = "CONDITION", conflicts_with_all = ["tests", "no_if"])]
     pub add_if: Vec<RuleTest>,
     /// Remove a condition, and keep the others (repeatable)
-    #[arg(long, value_name = "CONDITION", conflicts_with_all = ["tests", "no_if"])]
+    #[arg(long, value_name = "CONDITION", value_parser = RuleTest::parse_stored, conflicts_with_all = ["tests", "no_if"])]
     pub remove_if: Vec<RuleTest>,
-    /// Remove all conditions
-    #[arg(long, conflicts_with = "tests")]
+    /// Remove all conditions other than those given with --if
+    #[arg(long)]
     pub no_if: bool,
-    /// Remove all exceptions
-    #[arg(long, conflicts_with = "except")]
+    /// Remove all exceptions other than those given with --except-place
+    #[arg(long)]
     pub no_except_place: bool,
     /// Remove the start
     #[arg(long, conflicts_with = "from")]

@@ -5,6 +5,7 @@ use bailiwick_admin::results::item::{ItemRecord, ItemView};
 use bailiwick_admin::results::object::{ObjectFields, ObjectRecord};
 use bailiwick_admin::results::rules::{LimitRecord, RuleList, RuleRecord, WrittenRule};
 use bailiwick_policy::command::{Command, Reference};
+use bailiwick_policy::condition::RuleTest;
 use bailiwick_policy::ids::{Revision, RuleId, Tick};
 use bailiwick_policy::model::access_rule::{
     Amendment, RuleCommand, RuleEdit, RuleTerms, TimeLimit,
@@ -73,6 +74,8 @@ async fn edit(context: &Context<'_>, args: &EditRule) -> Result<Command, CliErro
     let places = context.names().places(&limits.places).await?;
     let except = context.names().places(&limits.except).await?;
 
+    check_nothing_dropped(context, args, &except).await?;
+
     let concerned = concerned_by_edit(context, args, &places).await?;
     let from = context.instant("--from", limits.from.as_ref(), &concerned).await?;
     let until = context.instant("--until", limits.until.as_ref(), &concerned).await?;
@@ -99,6 +102,36 @@ async fn edit(context: &Context<'_>, args: &EditRule) -> Result<Command, CliErro
         ));
     }
     command(context, &args.id, RuleCommand::Edit(edit)).await
+}
+
+/// `--if` and `--except-place` read like additions, but the command has the whole list.
+async fn check_nothing_dropped(
+    context: &Context<'_>,
+    args: &EditRule,
+    except: &[Place],
+) -> Result<(), CliError> {
+    let EditRule { id, limits, no_if, no_except_place, .. } = args;
+    let keeps_tests = !no_if && !limits.tests.is_empty();
+    let keeps_exceptions = !no_except_place && !except.is_empty() && !except.contains(&Place::Org);
+    if !keeps_tests && !keeps_exceptions {
+        return Ok(());
+    }
+
+    let (written, _) = get(context, id, context.at_for_change()).await?;
+    let old = &written.rule.terms;
+    if keeps_tests && let Some(test) = RuleTest::dropped(&old.tests, &limits.tests).first() {
+        return Err(CliError::Usage(format!(
+            "rule `{id}` requires `{test}`, which --if would drop: use --add-if, --remove-if or \
+             --up-to to change single conditions, or add --no-if to replace all of them"
+        )));
+    }
+    if keeps_exceptions && let Some(place) = old.except.iter().find(|it| !except.contains(it)) {
+        return Err(CliError::Usage(format!(
+            "rule `{id}` excepts {place}, which --except-place would drop: list that place too, or \
+             add --no-except-place to replace all exceptions"
+        )));
+    }
+    Ok(())
 }
 
 async fn limit(context: &Context<'_>, args: &LimitRule) -> Result<Command, CliError> {

@@ -30,7 +30,7 @@ impl Row {
 }
 
 /// The numbers to which some tests give an upper limit, and no lower one.
-pub(crate) fn lacking_lower_limit<'a>(tests: &[&'a Test]) -> Vec<&'a Property> {
+pub fn lacking_lower_limit<'a>(tests: &[&'a Test]) -> Vec<&'a Property> {
     let mut limited_above = Vec::new();
     let mut limited_below = Vec::new();
     for test in tests.iter().copied() {

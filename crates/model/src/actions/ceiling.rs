@@ -31,7 +31,9 @@ impl Ceiling {
 
     /// Whether the tests differ at most in their highest amount.
     pub fn is_variant_of(&self, other: &Self) -> bool {
-        self.property == other.property && self.others == other.others
+        self.property == other.property
+            && self.comparison == other.comparison
+            && self.others == other.others
     }
 
     /// The same tests with another highest amount.

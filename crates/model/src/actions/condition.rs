@@ -1,7 +1,7 @@
 //! The tests that a rule or a row of an action table can require, such as `resource.amount <= 50`.
 //!
 //! A test reads one fact of a request, and fails if that fact is missing or has another type. A row
-//! stores [`Test::stored_text`] and a rule the text of its [`RuleTest`]. Neither may ever change.
+//! stores [`Test::stored_text`] and a rule [`RuleTest::stored_text`]. Neither may ever change.
 
 mod clause;
 mod date;
@@ -30,10 +30,10 @@ pub use self::decimal::{Decimal, Number};
 pub use self::nested::{is_object, nested_properties, read_scalar};
 pub use self::parse::split_tests;
 pub use self::properties::{Properties, PropertyMap};
-pub use self::rule_test::RuleTest;
+pub use self::rule_test::{RuleTest, WrittenRuleTest};
 pub use self::time_zone::{fixed_offset_advice, intended_zone, is_time_zone};
 pub use self::window::{DayWindow, MinuteOfWeek, Window};
-pub use self::written::{WrittenTest, is_misleading, parse_all};
+pub use self::written::{Written, WrittenTest, is_foreign_subject, is_misleading, parse_all};
 use crate::limits::PROPERTY_BYTES_MAX;
 use crate::place::Place;
 
@@ -362,6 +362,13 @@ impl Operand {
 /// The alternate form is the stored one.
 impl fmt::Display for Test {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some((property, word)) = self.property().zip(self.foreign_word_for_subject())
+            && !f.alternate()
+        {
+            let operator = if matches!(self, Self::NotEqual(..)) { "!=" } else { "=" };
+            return write!(f, "{property} {operator} \"{word}\"");
+        }
+
         match self {
             Self::Compare(property, comparison, bound) => {
                 write!(f, "{property} {} {bound}", comparison.as_str())

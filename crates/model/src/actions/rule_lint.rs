@@ -1,4 +1,5 @@
-//! Finds the rules whose limits are weaker than they appear. Previews and the lint report them.
+//! Finds the rules whose limits are weaker than they appear. The lint reports them, and a preview
+//! those that planning accepts in a new rule.
 
 mod gaps;
 
@@ -15,7 +16,6 @@ use crate::ceiling::Ceiling;
 use crate::condition::{Clause, Property, RuleTest, Source, Test};
 use crate::ids::{ObjectId, OrgCode, RuleId, Tick, UserGroupId};
 use crate::local_limits::{Derivation, LocalLimit, copies};
-use crate::moment::moment;
 use crate::object::{Delta, Object};
 use crate::place::{Bounds, Place};
 use crate::place_set::PlaceSet;
@@ -31,11 +31,11 @@ pub enum RuleFlaw<'a> {
     LowerLimitMissing(&'a Property),
     /// At one of the rule's places, its group has an alternative that permits all that the rule
     /// does, and more.
-    Ineffective { wider: Origin<'a>, place: Place, is_temporary: bool },
+    Ineffective { wider: Origin<'a>, place: Place },
     /// Another alternative permits more than one of the rule's local limits.
     LimitExceeded { limit: &'a LocalLimit, wider: String },
-    /// The rule stands for these local limits of another one, whose edits do not reach it.
-    UnlinkedCopy { general: RuleId, limits: Vec<LocalLimit> },
+    /// The rule stands for local limits of another one, whose edits do not reach it.
+    UnlinkedCopy { general: RuleId, conversion: String },
     /// Another rule fills one of this rule's exceptions, but has other conditions.
     DriftedCopy(&'a RuleId),
     /// When the rule expires, it leaves its group without any limit at a place.
@@ -76,7 +76,7 @@ pub fn warnings(after: &State, changes: &[Delta]) -> Vec<Arc<str>> {
         for rule in org.rules.of_action(&action.entity, &action.action) {
             let limit = Limit { state: after, org, rule };
             let flaws = if changed.rules.contains(&rule.id) {
-                Vec::from_iter(flaws_of_tests(rule).into_iter().chain(limit.find_wider(&all)))
+                Vec::from_iter(misleading_properties(rule).chain(limit.find_wider(&all)))
             } else {
                 Vec::from_iter(limit.find_wider(&new))
             };
@@ -184,10 +184,14 @@ fn flaws_of_tests(rule: &AccessRule) -> Vec<RuleFlaw<'_>> {
         flaws.extend(word.map(|word| RuleFlaw::MisleadingValue(written, word)));
     }
 
-    let properties = tests.iter().flat_map(|test| test.typed_properties()).map(|(it, _)| it);
-    let paths = BTreeSet::from_iter(properties.filter(|it| is_authzen_path(it)));
-    flaws.extend(paths.into_iter().map(RuleFlaw::MisleadingProperty));
+    flaws.extend(misleading_properties(rule));
     flaws
+}
+
+fn misleading_properties(rule: &AccessRule) -> impl Iterator<Item = RuleFlaw<'_>> {
+    let properties = rule.terms.lowered().flat_map(|test| test.typed_properties());
+    let paths = properties.map(|(property, _)| property).filter(|it| is_authzen_path(it));
+    BTreeSet::from_iter(paths).into_iter().map(RuleFlaw::MisleadingProperty)
 }
 
 fn flaws_of_copies<'a>(org: &'a OrgState, rule: &AccessRule, now: Tick) -> Vec<RuleFlaw<'a>> {
@@ -196,8 +200,8 @@ fn flaws_of_copies<'a>(org: &'a OrgState, rule: &AccessRule, now: Tick) -> Vec<R
     let mut flaws = Vec::from_iter(drifted.into_iter().map(|it| RuleFlaw::DriftedCopy(&it.id)));
 
     if let Some(general) = copies::original_of(org, &written, now) {
-        let limits = copies::limits_of(&written.terms, &general.terms);
-        flaws.push(RuleFlaw::UnlinkedCopy { general: general.id.clone(), limits });
+        let conversion = copies::conversion_command(&written, &general);
+        flaws.push(RuleFlaw::UnlinkedCopy { general: general.id.clone(), conversion });
     }
     flaws
 }
@@ -252,10 +256,7 @@ impl<'a> Limit<'a> {
             }
             // A local limit of another rule raises this one on purpose.
             None if wider.rule().is_some_and(|it| org.derivation(it).is_some()) => None,
-            None => {
-                let is_temporary = rule.terms.bounds.not_after.is_some();
-                Some(RuleFlaw::Ineffective { wider, place, is_temporary })
-            }
+            None => Some(RuleFlaw::Ineffective { wider, place }),
         }
     }
 
@@ -318,7 +319,7 @@ impl<'a> Limit<'a> {
 /// Completes a sentence that starts with the rule.
 impl fmt::Display for RuleFlaw<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (wider, place, is_temporary) = match self {
+        let (wider, place) = match self {
             Self::LowerLimitMissing(property) => {
                 return RowFlaw::LowerLimitMissing(property).fmt(f);
             }
@@ -330,12 +331,11 @@ impl fmt::Display for RuleFlaw<'_> {
                      narrow that too"
                 );
             }
-            Self::UnlinkedCopy { general, limits } => {
-                let flags = limits.first().map(limit_flags).unwrap_or_default();
+            Self::UnlinkedCopy { general, conversion } => {
                 return write!(
                     f,
                     "is an unlinked copy of rule `{general}`, whose edits do not reach it: \
-                     convert it with `bailiwick rule limit {general}{flags}`"
+                     convert it with `{conversion}`"
                 );
             }
             Self::DriftedCopy(copy) => {
@@ -361,7 +361,7 @@ impl fmt::Display for RuleFlaw<'_> {
                     property.name
                 );
             }
-            Self::Ineffective { wider, place, is_temporary } => (wider, place, *is_temporary),
+            Self::Ineffective { wider, place } => (wider, place),
         };
 
         write!(f, "limits nothing at {place}, because {wider} permits more to the same group: ")?;
@@ -369,24 +369,15 @@ impl fmt::Display for RuleFlaw<'_> {
             Origin::Rule(rule) if *place == Place::Org || rule.terms.at.contains(place) => {
                 f.write_str("narrow or remove that rule")
             }
-            Origin::Rule(_) if is_temporary => write!(
+            Origin::Rule(_) => write!(
                 f,
-                "add {place} to that rule's exceptions, and schedule the removal of that exception, \
-                 which does not expire"
+                "give {place} a local limit of that rule instead, or add it to that rule's \
+                 exceptions"
             ),
-            Origin::Rule(_) => write!(f, "add {place} to that rule's exceptions"),
             Origin::Row(..) => {
                 f.write_str("narrow that row of the action table, or take its scope from the group")
             }
             Origin::Standard(_) => f.write_str("take the entity's scope from the group"),
         }
     }
-}
-
-/// The flags of `rule limit` that set a limit, each after a blank.
-fn limit_flags(LocalLimit { place, bounds, amount }: &LocalLimit) -> String {
-    let from = bounds.not_before.map(|start| format!(" --from {}", moment(start)));
-    let until = bounds.not_after.map(|end| format!(" --until {}", moment(end)));
-    let period: String = from.into_iter().chain(until).collect();
-    format!(" --place {place} --up-to {amount}{period}")
 }

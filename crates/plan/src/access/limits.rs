@@ -3,7 +3,7 @@
 //! Every other step of a plan writes rules as people wrote them. [`follow`] then adds what their
 //! limits need, using the attachment to tell what it added before.
 
-mod conversion;
+pub(crate) mod conversion;
 pub(crate) mod files;
 pub(crate) mod requests;
 pub(crate) mod warnings;

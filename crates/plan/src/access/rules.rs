@@ -12,7 +12,7 @@ use bailiwick_model::access_rule::{
 };
 use bailiwick_model::command::{Actor, Reference};
 use bailiwick_model::ids::{ObjectId, OrgCode, RuleId, UserGroupId};
-use bailiwick_model::local_limits::{LimitCommand, LocalLimit};
+use bailiwick_model::local_limits::{LimitCommand, LocalLimit, copies};
 use bailiwick_model::object::{Delta, Object};
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::{Bounds, Place};
@@ -42,8 +42,8 @@ pub(crate) fn plan(
     if !matches!(request, RuleCommand::Limit(_)) {
         limits::check_not_derived(org, id)?;
     }
-    let old = org.written_rule(id);
-    let old = old.as_ref().map(|rule| &rule.terms);
+    let stored = org.written_rule(id);
+    let old = stored.as_ref().map(|rule| &rule.terms);
 
     let mut terms = match (request, old) {
         (RuleCommand::Set(terms), _) | (RuleCommand::Create(terms), None) => resolve(org, terms)?,
@@ -67,6 +67,7 @@ pub(crate) fn plan(
         (RuleCommand::Limit(command), _) => return limits::plan(draft, org, id, command, origin),
         (RuleCommand::Remove, Some(_)) => {
             draft.remove(&AccessRule::object_id(code, id));
+            stored.iter().for_each(|rule| remove_copies(draft, org, rule));
             return Ok(());
         }
         (RuleCommand::Edit(_) | RuleCommand::Amend(_) | RuleCommand::Remove, None) => {
@@ -81,6 +82,10 @@ pub(crate) fn plan(
     terms.except.dedup();
     if old.is_none_or(|old| old.bounds != terms.bounds) {
         check_future_bounds(draft, terms.bounds)?;
+    }
+    if let Some(stored) = &stored {
+        copies::check_followed(org, stored, &terms, draft.later(0), |_| false)
+            .map_err(|message| Rejection::new(RejectionCode::LimitUnlinked, message))?;
     }
 
     draft.read(ObjectId::UserGroup(code.clone(), terms.group.clone()));
@@ -164,6 +169,16 @@ pub(crate) fn list_rules(org: Transition<'_>, ids: &[&RuleId], actor: &Actor) ->
         }
         _all => Some(format!("these rules: {names}")),
     }
+}
+
+/// Removes the unlinked copies of a rule, which would otherwise go on permitting its action.
+fn remove_copies(draft: &mut Draft<'_>, org: &OrgState, rule: &AccessRule) {
+    let mut removed = BTreeSet::new();
+    for copy in copies::copies_of(org, rule, draft.later(0)) {
+        draft.remove(&AccessRule::object_id(&copy.org, &copy.id));
+        removed.insert(copy.id.to_string());
+    }
+    warn(draft, &format!("the unlinked copies of rule `{}` are removed too", rule.id), &removed);
 }
 
 /// The rules that some changes create or edit.

@@ -405,7 +405,7 @@ fn with_maintainers() -> World {
 fn um_4_only_an_owner_removes_an_entity_that_has_a_table() {
     let mut world = with_maintainers();
     let created = world.ok_row(create_entity("authzen.order"));
-    world.ok(limit("authzen.order", "resource.total <= 80"));
+    world.ok(limit("authzen.order", "resource.total >= 80"));
 
     let removal = remove(entity("authzen.order"));
     for command in [removal.clone(), undo(&created), compound(vec![removal.clone()], Vec::new())] {
@@ -424,7 +424,7 @@ fn um_4_only_an_owner_removes_an_entity_that_has_a_table() {
 fn um_4_only_an_owner_hides_or_uncovers_the_table_of_a_stand_in() {
     let mut world = with_maintainers();
     world.ok(create_entity("authzen.voucher"));
-    world.ok(limit("authzen.voucher", "resource.total <= 80"));
+    world.ok(limit("authzen.voucher", "resource.total >= 80"));
 
     for (command, effect) in [
         (create_entity("voucher"), "no longer applies"),

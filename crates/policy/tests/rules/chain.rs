@@ -2,10 +2,12 @@
 //! and `may-assign`.
 
 mod auditors;
+mod copies;
 mod exclusions;
 mod follower_changes;
 mod hours;
 mod memberships;
+mod new_conditions;
 mod requests;
 mod restricted_groups;
 mod rules;

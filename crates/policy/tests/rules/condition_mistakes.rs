@@ -9,7 +9,7 @@ use bailiwick_policy::decide::{PolicyView, decide};
 use bailiwick_policy::document::{BadDocument, Document};
 use bailiwick_policy::follower::Follower;
 use bailiwick_policy::ids::ObjectId;
-use bailiwick_policy::object::{AttachmentEdit, AttachmentValue};
+use bailiwick_policy::object::{Attachment, AttachmentValue, Meta};
 use bailiwick_policy::report::lint;
 use serde_json::{Value as Json, json};
 
@@ -57,12 +57,12 @@ fn shop(tests: &[&str]) -> World {
     world
 }
 
-/// Stores a table as a released client sends it.
-fn store(world: &mut World, tests: &[&str]) -> Done {
+/// Stores a table as an earlier release has accepted it.
+fn store(world: &mut World, tests: &[&str]) {
     let table: Table = serde_json::from_value(table(tests)).expect("a table");
     let target = ObjectId::Entity(id("acme"), id("sale"));
-    let edit = AttachmentEdit::Set { target, value: AttachmentValue::ActionTable(table) };
-    world.ok(edit.into_command(id("acme")))
+    let value = AttachmentValue::ActionTable(table);
+    world.state.put(&Attachment { org: id("acme"), target, value, meta: Meta::default() }.into());
 }
 
 fn read(world: &World, file: Json) -> Result<Document, BadDocument> {
@@ -92,6 +92,8 @@ fn a_new_test_with_a_bare_keyword_is_refused() {
     assert!(refusal.place.starts_with("action-tables.sale"), "{refusal}");
     assert!(refusal.cause.contains("`creator != subject`"), "{refusal}");
     assert!(read(&world, file(&[QUOTED])).is_ok());
+    assert!(read(&world, file(&["resource.approver != principal"])).is_err());
+    assert!(read(&world, file(&[r#"resource.approver != "principal""#])).is_ok());
     assert!(!world.state.has_misleading_tests());
 }
 
@@ -99,8 +101,7 @@ fn a_new_test_with_a_bare_keyword_is_refused() {
 fn a_stored_bare_keyword_is_reported_exported_in_quotes_and_still_applies() {
     let mut world = shop(&["creator != subject"]);
 
-    let warnings = store(&mut world, &[BARE]).warnings;
-    assert!(warnings.iter().any(|warning| warning.contains(QUOTED)), "{warnings:?}");
+    store(&mut world, &[BARE]);
     assert_eq!(findings(&world), ["test_misleading"]);
     assert!(world.state.has_misleading_tests());
 
@@ -115,7 +116,7 @@ fn a_stored_bare_keyword_is_reported_exported_in_quotes_and_still_applies() {
 }
 
 #[test]
-fn an_upper_limit_without_a_lower_one_is_pointed_out() {
+fn ac_25_an_upper_limit_without_a_lower_one_is_refused_when_new_and_reported_when_stored() {
     for (tests, is_flawed) in [
         (&["resource.total < 90"][..], true),
         (&["resource.total <= 90", "resource.total != 0"], true),
@@ -125,12 +126,31 @@ fn an_upper_limit_without_a_lower_one_is_pointed_out() {
     ] {
         let mut world = shop(&["creator != subject"]);
 
-        let warnings = store(&mut world, tests).warnings;
+        let command = apply(&world, file(tests));
+        if is_flawed {
+            let rejection = world.rejection(command);
+            assert!(rejection.message.contains("`resource.total >= 0`"), "{rejection}");
+        } else {
+            world.ok(command);
+        }
 
-        let is_warned = warnings.iter().any(|warning| warning.contains("`resource.total >= 0`"));
-        assert_eq!(is_warned, is_flawed, "{tests:?}");
+        store(&mut world, tests);
         assert_eq!(findings(&world), Vec::from_iter(is_flawed.then_some("lower_limit_missing")));
     }
+}
+
+#[test]
+fn a_stored_upper_limit_can_be_changed_and_its_export_applies_anywhere() {
+    let mut world = shop(&["creator != subject"]);
+    let mut other = world.clone();
+    store(&mut world, &["resource.total <= 90"]);
+    world.ok(apply(&world, file(&["resource.total <= 80"])));
+
+    let export = json!(Document::from_org(world.acme_state()));
+    let export = json!({"action-tables": export["action-tables"]});
+    let document = read(&world, export.clone()).expect("a document");
+    assert_eq!(document.changes(&world.state, world.acme_state(), false), Ok(Vec::new()));
+    assert!(other.ok(apply(&other, export)).changed);
 }
 
 #[test]

@@ -57,15 +57,18 @@ pub fn apply(world: &World, file: Json) -> Command {
 }
 
 fn table() -> impl Strategy<Value = Json> {
-    let amounts = [
-        "resource.amount <= 50",
-        "resource.amount < 50",
-        "resource.amount > 50",
-        "resource.amount != 50",
-    ];
+    let amounts = select(vec![
+        vec![],
+        vec![],
+        vec!["resource.amount > -1", "resource.amount <= 50"],
+        vec!["resource.amount > -1", "resource.amount < 50"],
+        vec!["resource.amount > 50"],
+        vec!["resource.amount != 50"],
+    ]);
     let hours = ["time in Mon 08:00-20:00", "time in Sun 22:00-12:00"];
     let one = |tests: &[&'static str]| subsequence(tests.to_vec(), 0..=1);
-    let tests = [one(&amounts), one(&["creator = subject", "creator != subject"]), one(&hours)];
+    let tests = (amounts, one(&["creator = subject", "creator != subject"]), one(&hours))
+        .prop_map(|(amounts, creator, hours)| [amounts, creator, hours]);
     let scopes = || subsequence(&SCOPES, 1..=2);
     let row = (tests, scopes()).prop_map(
         |(tests, scopes)| json!({"action": "issue", "require": tests.concat(), "scopes": scopes}),

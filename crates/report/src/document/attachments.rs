@@ -208,7 +208,7 @@ impl Document {
         }
         for (id, part) in &self.action_tables {
             let is_empty = part.rows.is_empty() && part.creator_property.is_none();
-            let table = (!is_empty).then(|| to.in_canonical_form(part.clone().into()));
+            let table = (!is_empty).then(|| to.in_canonical_form(id, part.clone().into()));
             let target = ObjectId::Entity(org(), id.clone());
             all.push((
                 target,

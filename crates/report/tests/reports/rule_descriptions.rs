@@ -5,7 +5,7 @@ use bailiwick_fixtures::chain::*;
 use bailiwick_fixtures::people::{CARE, create_set, forced, places, set_id};
 use bailiwick_fixtures::proposals::propose;
 use bailiwick_fixtures::world::*;
-use bailiwick_model::access_rule::{RuleEdit, RuleTerms, TimeLimit};
+use bailiwick_model::access_rule::{AccessRule, RuleEdit, RuleTerms, TimeLimit};
 use bailiwick_model::command::{Actor, Assign, Command, PutMode, Verb};
 use bailiwick_model::group_sets::AssignGroupSets;
 use bailiwick_model::ids::ObjectId;
@@ -212,7 +212,11 @@ fn a_group_with_only_rules_or_only_placed_members_is_not_empty() {
 #[test]
 fn lint_finds_ineffective_limits_and_missing_lower_bounds() {
     let mut world = chain();
-    world.ok(refund("till", "resource.amount <= 50"));
+    world.ok(refund("till", "resource.amount in 0..50"));
+    let mut stored = AccessRule::clone(world.acme_state().rules.get("till").unwrap());
+    stored.terms.tests = parsed(&["resource.amount <= 50"]);
+    world.state.put(&stored.into());
+
     world.ok(refund("north", "resource.amount in 0..30"));
     world.ok(rule_at("north", &["zone:north"]));
     assert_eq!(flagged(&world, "lower_limit_missing"), "rule:till");

@@ -186,6 +186,14 @@ impl Batch {
             return self.unchanged();
         }
 
+        if let Some(event) = event.filter(|_| self.tip.cluster_version == ClusterVersion::V5) {
+            // A copy that does not fit into the entry stays, and still guards its rule's edits.
+            for step in event.conversions(&self.tip) {
+                if self.bytes >= BATCH_BYTES_MAX || self.add_step(step).is_err() {
+                    break;
+                }
+            }
+        }
         if let Some(event) = event
             && let Err(error) = self.add_step(event.step(&self.tip))
         {

@@ -57,6 +57,7 @@ async fn rules_answer_evaluations_searches_and_filters() {
     assert_eq!(whole["clauses"][1], partial["clauses"][0]);
     let test = |property: &str, kind: &str, operator: &str, operand: &str| json!({"property": property, "type": kind, "operator": operator, "values": [], "operand": operand, "negated": false});
     let tests = [
+        json!({"property": "amount", "type": "number", "operator": ">=", "values": ["0"], "negated": false}),
         test("amount", "number", "<=", "resource.paid"),
         test("soldBy", "person", "!=", "subject"),
     ];

@@ -69,6 +69,8 @@ pub(super) fn draw_tests(making: &mut Making, facts: &[Fact]) -> (Vec<&'static s
     for (fact, tests) in making.chance.some(facts, 1, 2) {
         let (ours, theirs) = making.chance.pick(tests);
         drawn.push(*ours);
+        // An upper limit needs a lower one, which no request is below.
+        drawn.extend(ours.contains('<').then_some("resource.amount >= -9999999999999999999"));
         terms.push(format!("context has {fact} && ({theirs})"));
     }
     (drawn, terms.join(" && "))

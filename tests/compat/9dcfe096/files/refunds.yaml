@@ -16,18 +16,18 @@ action-tables:
     properties: { resource.amount: number, context.mfa: boolean, context.ip: address }
     rows:
       - action: issue
-        require: [resource.amount <= 50, creator != subject, time in Mon-Sat 08:00-20:00]
+        require: [resource.amount >= 0, resource.amount <= 50, creator != subject, time in Mon-Sat 08:00-20:00]
         scopes: [payback.small]
       - action: issue
-        require: [resource.amount <= 20, creator != subject, time in Fri-Sat 22:00-06:00]
+        require: [resource.amount >= 0, resource.amount <= 20, creator != subject, time in Fri-Sat 22:00-06:00]
         scopes: [payback.small]
       - action: issue
-        require: [resource.amount <= 500, context.mfa = true, context.ip in 192.0.2.0/24]
+        require: [resource.amount >= 0, resource.amount <= 500, context.mfa = true, context.ip in 192.0.2.0/24]
         scopes: [payback.large]
       - action: view
         scopes: [payback.payback_readOwn]
       - action: view
-        require: [resource.amount <= 500]
+        require: [resource.amount >= 0, resource.amount <= 500]
         scopes: [payback.large]
 access-controls:
   till: { name: Till refunds, scopes: [payback.small, payback.payback_readOwn] }

@@ -8,8 +8,8 @@ use crate::tests::{assert_has, file};
 const POLICY: &str = include_str!("../../../../../tests/data/refund-table.yaml");
 const REFUND: &str = "user:cashier payback/issue --place store:dover \
                       --created-by manager --time 2027-03-22T10:00:00Z resource.amount=80";
-const RAISE: &str =
-    "access-control entity actions edit payback --row 1 --require 'resource.amount <= 80' --yes";
+const RAISE: &str = "access-control entity actions edit payback --row 1 --yes --drop-omitted \
+                     --require 'resource.amount >= 0 and resource.amount <= 80'";
 
 fn shop() -> Fake {
     let fake = Fake::acme();
@@ -31,7 +31,7 @@ fn a_limit_is_explained_previewed_reviewed_and_undone() {
     assert_refused(&fake, &format!("explain {REFUND}"), &failure);
     assert_refused(&fake, &format!("explain {REFUND} --json"), &["condition_failed"]);
     assert_has(&done(&fake, "what-can user:cashier").stdout, "resource.amount <= 50 and");
-    let gain = "action payback/issue: at most 80";
+    let gain = "action payback/issue: up to 80";
     assert_has(&done(&fake, &format!("--dry-run {RAISE}")).stdout, gain);
     let promotion = done(&fake, "--dry-run user-group members add managers cashier").stdout;
     assert_has(&promotion, "action payback/issue: up to 500");
@@ -43,7 +43,7 @@ fn a_limit_is_explained_previewed_reviewed_and_undone() {
     done(&fake, RAISE);
     done(&fake, &format!("check {REFUND}"));
     assert_eq!(review()["decision"], "undecided");
-    assert_has(&review()["details"].to_string(), "issue payback if resource.amount <= 80");
+    assert_has(&review()["details"].to_string(), "and resource.amount <= 80");
 
     done(&fake, &format!("undo {} --yes", fake.revision()));
     assert_eq!(run(&fake, &format!("check {REFUND}")).exit, Exit::Denied);

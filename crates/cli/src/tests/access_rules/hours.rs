@@ -15,7 +15,7 @@ fn shop_with_hours() -> Fake {
         "store hours set zone:east --open 'Mon-Fri 09:00-17:00'",
         "store hours set zone:north --open 'Mon-Sat 08:00-20:00'",
         "store hours set store:north-7 --date 2027-12-24 --open 08:00-12:00",
-        "rule edit till-refund --if 'store is open'",
+        "rule edit till-refund --no-if --if 'store is open'",
     ] {
         done(&fake, line);
     }

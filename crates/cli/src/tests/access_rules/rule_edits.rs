@@ -42,6 +42,17 @@ fn one_test_changes_and_the_others_stay() {
 }
 
 #[test]
+fn a_text_that_reads_like_the_subject_needs_quotes_to_be_added_but_not_to_be_removed() {
+    let fake = shop();
+    let bare = run(&fake, "rule edit till-discount --add-if 'resource.soldBy != principal'");
+    assert_has(&bare.stderr, "would be compared as text");
+
+    done(&fake, r#"rule edit till-discount --add-if 'resource.soldBy != "principal"'"#);
+    done(&fake, "rule edit till-discount --remove-if 'resource.soldBy != principal'");
+    assert_eq!(tests_of(&fake, "till-discount"), ["resource.percent in 0..10"]);
+}
+
+#[test]
 fn an_edit_does_not_undo_one_that_it_has_not_seen() {
     for edit in
         ["edit till-discount --up-to 20", "limit till-discount --place zone:north --up-to 20"]

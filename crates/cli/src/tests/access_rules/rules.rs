@@ -107,9 +107,9 @@ fn access_queries_need_no_table_and_no_entity() {
 fn a_zone_gets_a_lower_limit_and_lists_follow_the_exception() {
     let fake = shop();
     let local = "--place zone:north --if 'resource.amount in 0..30'";
+    done(&fake, "rule edit till-refund --except-place zone:north");
     done(&fake, &format!("rule create north-refund --group Cashiers --allow refund/issue {local}"));
     done(&fake, "rule create void --group Managers --allow sale/void --place store:north-8");
-    done(&fake, "rule edit till-refund --except-place zone:north");
 
     assert!(may_refund(&fake, "north-7", 30));
     assert!(!may_refund(&fake, "north-7", 31));
@@ -154,18 +154,21 @@ fn edit_replaces_or_clears_the_given_fields() {
 }
 
 #[test]
-fn an_edit_that_looks_like_an_addition_names_what_it_drops() {
+fn an_edit_that_looks_like_an_addition_drops_nothing() {
     let fake = shop();
-    let edit = "rule edit till-refund --if 'creator != subject'";
-    let warning = "no longer requires: `resource.amount in 0..50`";
-    assert_has(&done(&fake, &format!("--dry-run {edit}")).stderr, warning);
+    let edit = "rule edit till-refund --if 'context.mfa = true'";
+    assert_fails(&fake, edit, Exit::Usage, "requires `resource.amount in 0..50`");
+    assert!(may_refund(&fake, "north-7", 50));
 
-    let repeated = done(&fake, &format!("{edit} --if 'resource.amount in 0..50'"));
-    assert!(!repeated.stderr.contains("no longer requires"), "{repeated:?}");
+    done(&fake, &format!("{edit} --if 'resource.amount in 0..75'"));
+    done(&fake, "rule edit till-refund --no-if --if 'resource.amount in 0..60'");
+    assert!(may_refund(&fake, "north-7", 60) && !may_refund(&fake, "north-7", 61));
 
-    let as_long = format!("--dry-run {edit} --if 'context.mfa = true'");
-    assert_has(&done(&fake, &as_long).stderr, warning);
-    assert_has(&done(&fake, edit).stderr, warning);
+    done(&fake, "rule edit till-refund --except-place store:north-7");
+    let other = "rule edit till-refund --except-place store:north-8";
+    assert_fails(&fake, other, Exit::Usage, "excepts store:north-7");
+    done(&fake, &format!("{other} --no-except-place"));
+    assert!(may_refund(&fake, "north-7", 60));
 }
 
 #[test]

@@ -13,7 +13,7 @@ use std::fmt;
 use core::net::IpAddr;
 use ipnet::IpNet;
 
-use super::{Decimal, Facts, MinuteOfWeek, Operand, Property, Test, Value};
+use super::{Comparison, Decimal, Facts, MinuteOfWeek, Operand, Property, Test, Value};
 use crate::place::Place;
 
 /// The work after which a comparison gives up. No table with conditions reaches it within its
@@ -116,6 +116,22 @@ impl Clause {
         other.dimensions().all(|dimension| {
             self.classes(dimension, &[(0, other)]).iter().all(|met| !met.is_empty())
         })
+    }
+
+    /// Whether the clause neither implies an earlier test, nor has it with other values.
+    pub fn drops(&self, test: &Test) -> bool {
+        let is_upper = |it: &Comparison| matches!(it, Comparison::Below | Comparison::AtMost);
+        let is_adjusted = |other: &Test| match (test, other) {
+            (Test::Compare(one, old, _), Test::Compare(same, new, _)) => {
+                one == same && is_upper(old) == is_upper(new)
+            }
+            (Test::OneOf(one, _), Test::OneOf(same, _)) => one == same,
+            (Test::Time(_), Test::Time(_)) => true,
+            _other => false,
+        };
+
+        !self.tests.iter().any(is_adjusted)
+            && !self.implies(&Self { tests: vec![test.clone()], ..Self::default() })
     }
 
     /// For each value that this clause admits in a dimension, the positions of the others that also

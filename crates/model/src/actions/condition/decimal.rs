@@ -28,6 +28,9 @@ pub struct Number {
 }
 
 impl Decimal {
+    /// The lowest integer that a test can have.
+    pub(super) const LOWEST: Self = Self(ONE - LIMIT);
+
     /// The constant itself, and a number on either side of it that is nearer than any other
     /// constant.
     pub(super) fn with_neighbours(self) -> [Number; 3] {

@@ -10,7 +10,7 @@ use crate::limits::{NAME_CHARS_MAX, TEST_OPERANDS_MAX};
 use crate::name::abbreviate;
 
 const TEST_FORMS: &str = "expected PROPERTY OPERATOR VALUE with <, <=, >, >=, =, != or in, such as \
-    `resource.amount <= 50`; `creator != subject`; or `time in Mon-Sat 08:00-20:00`";
+    `resource.amount >= 0`; `creator != subject`; or `time in Mon-Sat 08:00-20:00`";
 const WINDOW_FORM: &str =
     "expected `time in DAYS FROM-TO`, such as `time in Mon-Fri|Sun 22:00-06:00`";
 

@@ -8,7 +8,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use super::parse::{COMPARISONS, as_text, parse_test, split_at_operator, split_tests};
-use super::{Comparison, Decimal, Property, Test, is_misleading};
+use super::{Clause, Comparison, Decimal, Property, Test, Written, is_misleading};
 use crate::name::abbreviate;
 
 const TEST_FORMS: &str = "expected a test such as `resource.amount in 0..50`, \
@@ -24,21 +24,63 @@ pub struct RuleTest {
     lowered: Vec<Test>,
 }
 
+/// A written test of a rule.
+pub type WrittenRuleTest = Written<RuleTest>;
+
 impl RuleTest {
+    /// Parses any test that a rule can have stored.
+    pub fn parse_stored(text: &str) -> Result<Self, String> {
+        let lowered = lower(text.trim()).map_err(|problem| invalid(text, &problem))?;
+        Ok(Self { lowered })
+    }
+
+    /// The released form, which has no quotes around other tools' words for the subject.
+    pub fn stored_text(&self) -> String {
+        match self.lowered() {
+            [test] if test.foreign_word_for_subject().is_some() => test.stored_text(),
+            _other => self.to_string(),
+        }
+    }
+
     /// The tests that must all hold.
     pub fn lowered(&self) -> &[Test] {
         &self.lowered
     }
+
+    /// A rule's tests as an export writes them, so that they are also acceptable as new ones.
+    pub fn exported(tests: &[Self]) -> Vec<Self> {
+        let limits = Test::lowest_limits(tests.iter().flat_map(Self::lowered));
+        let limits = limits.into_iter().map(|test| Self { lowered: vec![test] });
+        tests.iter().cloned().chain(limits).collect()
+    }
+
+    /// The old tests that a new list [drops](Clause::drops).
+    pub fn dropped<'a>(old: &'a [Self], new: &[Self]) -> Vec<&'a Self> {
+        let tests = new.iter().flat_map(Self::lowered).cloned().collect();
+        let kept = Clause { tests, ..Clause::default() };
+        old.iter().filter(|old| old.lowered().iter().any(|test| kept.drops(test))).collect()
+    }
 }
 
+impl FromStr for WrittenRuleTest {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let test = RuleTest::parse_stored(text)?;
+
+        let word = test.lowered().iter().find_map(Test::foreign_word_for_subject);
+        let bare_word = word.filter(|_| !text.contains('"'));
+        let problem = bare_word.map(|word| invalid(text, &compared_as_text(word)));
+        Ok(Self { test, problem })
+    }
+}
+
+/// Parses a new test.
 impl FromStr for RuleTest {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        match lower(text.trim()) {
-            Ok(lowered) => Ok(Self { lowered }),
-            Err(problem) => Err(format!("invalid test `{}`: {problem}", abbreviate(text))),
-        }
+        text.parse::<WrittenRuleTest>()?.into_new()
     }
 }
 
@@ -53,7 +95,17 @@ impl fmt::Display for RuleTest {
     }
 }
 
-as_text!(RuleTest, "a test such as `resource.amount in 0..50`", to_string, str::parse);
+as_text!(
+    RuleTest,
+    "a test such as `resource.amount in 0..50`",
+    stored_text,
+    RuleTest::parse_stored
+);
+as_text!(WrittenRuleTest, "a test such as `resource.amount in 0..50`", to_string, str::parse);
+
+fn invalid(text: &str, problem: &str) -> String {
+    format!("invalid test `{}`: {problem}", abbreviate(text))
+}
 
 fn lower(text: &str) -> Result<Vec<Test>, String> {
     if split_tests(text).len() > 1 {
@@ -129,9 +181,13 @@ fn parse_table_test(text: &str) -> Result<Test, String> {
 
     match bare_words.into_iter().find(|word| is_misleading(word)) {
         None => Ok(test),
-        Some(word) => Err(format!(
-            "`{word}` would be compared as text. For a person, write `PROPERTY = subject` or \
-             `PROPERTY != subject`. For the text, write \"{word}\" in double quotes"
-        )),
+        Some(word) => Err(compared_as_text(word)),
     }
+}
+
+fn compared_as_text(word: &str) -> String {
+    format!(
+        "`{word}` would be compared as text. For a person, write `PROPERTY = subject` or \
+         `PROPERTY != subject`. For the text, write \"{word}\" in double quotes"
+    )
 }

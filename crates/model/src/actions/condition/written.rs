@@ -2,13 +2,15 @@
 //!
 //! In `resource.soldBy != subject`, the value is only the text "subject", so the test always holds.
 //! Such a word needs quotes in input, and has them in output. The stored form is released, and has
-//! none.
+//! none. Likewise, a new upper limit needs a lower one, which an export adds to a stored one.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::str::FromStr;
 
 use super::parse::{as_text, is_word, parse_with_bare_words, split_tests};
-use super::{Operand, Test, Value};
+use super::{Comparison, Decimal, Operand, Test, Value};
+use crate::action_table_lint::lacking_lower_limit;
 use crate::name::abbreviate;
 
 /// The words that can start a test, or that follow `creator`.
@@ -17,42 +19,44 @@ const KEYWORDS: [&str; 6] = ["action", "context", "creator", "resource", "subjec
 const ATTRIBUTES: [&str; 4] = ["", "id", "name", "email"];
 
 /// What other tools call the subject, in lower case and without separators.
-const FOREIGN_SUBJECTS: [&str; 9] = [
-    "actor",
-    "caller",
-    "currentuser",
-    "me",
-    "principal",
-    "principalid",
-    "requester",
-    "self",
-    "userid",
-];
+const FOREIGN_SUBJECTS: [&str; 8] =
+    ["actor", "caller", "currentuser", "me", "myself", "principal", "requester", "self"];
 
 /// A test in a policy file or a request, which may repeat a stored test without its quotes.
 #[derive(Clone, Debug)]
-pub struct WrittenTest {
-    test: Test,
+pub struct Written<T> {
+    pub(super) test: T,
     /// Why the test is not acceptable as a new one.
-    problem: Option<String>,
+    pub(super) problem: Option<String>,
 }
 
-impl WrittenTest {
+/// A written test of an action table's row.
+pub type WrittenTest = Written<Test>;
+
+impl<T: PartialEq> Written<T> {
     /// Fails if the test has a misleading value without quotes, and is none of the stored tests.
-    pub fn check<'a>(&self, mut stored: impl Iterator<Item = &'a Test>) -> Result<(), String> {
+    pub fn check<'a>(&self, mut stored: impl Iterator<Item = &'a T>) -> Result<(), String>
+    where
+        T: 'a,
+    {
         match &self.problem {
             Some(problem) if !stored.any(|test| *test == self.test) => Err(problem.clone()),
             Some(_) | None => Ok(()),
         }
     }
 
-    pub fn test(&self) -> &Test {
+    pub fn test(&self) -> &T {
         &self.test
+    }
+
+    /// The test, if it is acceptable as a new one.
+    pub(super) fn into_new(self) -> Result<T, String> {
+        self.problem.map_or(Ok(self.test), Err)
     }
 }
 
-impl From<Test> for WrittenTest {
-    fn from(test: Test) -> Self {
+impl<T> From<T> for Written<T> {
+    fn from(test: T) -> Self {
         Self { test, problem: None }
     }
 }
@@ -63,20 +67,22 @@ impl From<WrittenTest> for Test {
     }
 }
 
-impl PartialEq for WrittenTest {
+impl<T: PartialEq> PartialEq for Written<T> {
     fn eq(&self, other: &Self) -> bool {
         self.test == other.test
     }
 }
 
-impl Eq for WrittenTest {}
+impl<T: Eq> Eq for Written<T> {}
 
 impl FromStr for WrittenTest {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
         let (test, bare_words) = parse_with_bare_words(text)?;
-        let problem = bare_words.into_iter().find(|word| is_misleading(word)).map(|word| {
+        let is_mistaken =
+            |word: &&str| is_misleading(word) || test.foreign_word_for_subject().is_some();
+        let problem = bare_words.into_iter().find(is_mistaken).map(|word| {
             format!(
                 "invalid test `{}`: `{word}` would be compared as text, because a value cannot be a \
                  person or a property. For the subject's own instances, set the table's creator \
@@ -89,7 +95,7 @@ impl FromStr for WrittenTest {
     }
 }
 
-impl fmt::Display for WrittenTest {
+impl<T: fmt::Display> fmt::Display for Written<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.test.fmt(f)
     }
@@ -102,9 +108,7 @@ impl FromStr for Test {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let written: WrittenTest = text.parse()?;
-        written.check(std::iter::empty())?;
-        Ok(written.test)
+        text.parse::<WrittenTest>()?.into_new()
     }
 }
 
@@ -114,6 +118,19 @@ pub fn parse_all(text: &str) -> Result<Vec<Test>, String> {
 }
 
 impl Test {
+    /// A row's tests as an export writes them, so that they are also acceptable as new ones.
+    pub fn exported(tests: &[Self]) -> Vec<Self> {
+        tests.iter().cloned().chain(Self::lowest_limits(tests)).collect()
+    }
+
+    /// The lowest possible limit for each number that has only an upper one.
+    pub(super) fn lowest_limits<'a>(tests: impl IntoIterator<Item = &'a Self>) -> Vec<Self> {
+        let unbounded = BTreeSet::from_iter(lacking_lower_limit(&Vec::from_iter(tests)));
+        (unbounded.into_iter())
+            .map(|property| Self::Compare(property.clone(), Comparison::AtLeast, Decimal::LOWEST))
+            .collect()
+    }
+
     /// The first of the test's text values that reads like a person or a property.
     pub fn misleading_value(&self) -> Option<&str> {
         match self {
@@ -134,9 +151,11 @@ impl Test {
 
     /// The test's value, if other tools use that word for the subject. `user` is also a common role,
     /// so it counts only where the mistake permits too much.
-    pub(crate) fn foreign_word_for_subject(&self) -> Option<&str> {
+    pub fn foreign_word_for_subject(&self) -> Option<&str> {
         let word = match self {
-            Self::NotEqual(_, Value::Text(word)) if &**word == "user" => return Some(word),
+            Self::NotEqual(_, Value::Text(word)) if word.eq_ignore_ascii_case("user") => {
+                return Some(word);
+            }
             Self::NotEqual(_, Value::Text(word)) => word,
             Self::OneOf(_, operands) => match operands.as_slice() {
                 [Operand::Value(Value::Text(word))] => word,
@@ -144,9 +163,7 @@ impl Test {
             },
             _other => return None,
         };
-
-        let letters = word.to_ascii_lowercase().replace(['_', '-'], "");
-        FOREIGN_SUBJECTS.contains(&letters.as_str()).then_some(word)
+        is_foreign_subject(word).then_some(word)
     }
 }
 
@@ -161,10 +178,21 @@ fn misleading_text(value: &Value) -> Option<&str> {
 /// The stored text of rules quotes exactly these words, so the set must not change.
 pub fn is_misleading(word: &str) -> bool {
     let letters = word.to_ascii_lowercase().replace(['_', '-'], "");
-    let mut endings = KEYWORDS.iter().filter_map(|keyword| letters.strip_prefix(keyword));
 
-    endings.any(|ending| ATTRIBUTES.contains(&ending))
+    is_one_of(&letters, &KEYWORDS)
         || word.ends_with("By")
         || word.ends_with("_by")
         || letters == "assignedto"
+}
+
+/// Whether other tools use a word for the subject: `principal`, `caller_id` or `userId`.
+pub fn is_foreign_subject(word: &str) -> bool {
+    let letters = word.to_ascii_lowercase().replace(['_', '-'], "");
+    letters == "userid" || is_one_of(&letters, &FOREIGN_SUBJECTS)
+}
+
+/// Whether some letters are one of the words, or an attribute of one.
+fn is_one_of(letters: &str, words: &[&str]) -> bool {
+    let mut endings = words.iter().filter_map(|word| letters.strip_prefix(word));
+    endings.any(|ending| ATTRIBUTES.contains(&ending))
 }

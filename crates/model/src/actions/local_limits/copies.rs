@@ -1,12 +1,17 @@
 //! Unlinked copies: rules that differ from a wider one only in their amount and places. They are
 //! how cluster version 4 stored a local limit, and no edit of the wider rule reaches them.
+//! The upgrade to version 6 converts those that it can, but anybody can write another.
 
 use std::sync::Arc;
+
+use itertools::Itertools;
 
 use super::LocalLimit;
 use crate::access_rule::{AccessRule, RuleTerms};
 use crate::ceiling::Ceiling;
 use crate::ids::{RuleId, Tick};
+use crate::limits::EXAMPLES_MAX;
+use crate::moment::moment;
 use crate::place::{Bounds, Place, cover};
 use crate::state::OrgState;
 use crate::temporary_places::{has_time_left, lasts_for};
@@ -43,6 +48,42 @@ pub fn copies_of<'a>(org: &'a OrgState, general: &AccessRule, now: Tick) -> Vec<
     exceptions.retain(|place| copies.iter().all(|copy| !copy.terms.at.contains(place)));
     copies.retain(|copy| copy.terms.at.iter().all(|place| !cover(&exceptions, org, place)));
     copies
+}
+
+/// Refuses new terms for a rule if one of its copies would keep what the rule loses. `is_meant`
+/// tells the copies that the same change says something about.
+pub fn check_followed(
+    org: &OrgState,
+    old: &AccessRule,
+    new: &RuleTerms,
+    now: Tick,
+    is_meant: impl Fn(&RuleId) -> bool,
+) -> Result<(), String> {
+    let following = copies_of(org, &AccessRule { terms: new.clone(), ..old.clone() }, now);
+    let mut missed = copies_of(org, old, now);
+    missed.retain(|copy| !following.contains(copy) && !is_meant(&copy.id));
+
+    let Some(first) = missed.first() else { return Ok(()) };
+    let names = missed.iter().take(EXAMPLES_MAX).map(|copy| format!("`{}`", copy.id)).join(", ");
+    Err(format!(
+        "rule `{}` has unlinked copies that the change would not reach, such as {names}: convert \
+         them with `{}`, or change them first; to leave them as they are, list them beside the \
+         rule in a policy file",
+        old.id,
+        conversion_command(first, old)
+    ))
+}
+
+/// The command that repeats a copy's limit, and so converts all copies of the rule.
+pub fn conversion_command(copy: &AccessRule, general: &AccessRule) -> String {
+    let mut command = format!("bailiwick rule limit {}", general.id);
+    if let Some(limit) = limits_of(&copy.terms, &general.terms).first() {
+        let LocalLimit { place, bounds, amount } = limit;
+        command += &format!(" --place {place} --up-to {amount}");
+        command.extend(bounds.not_before.map(|start| format!(" --from {}", moment(start))));
+        command.extend(bounds.not_after.map(|end| format!(" --until {}", moment(end))));
+    }
+    command
 }
 
 /// The rules that fill an exception of a rule and limit the same property, but have other

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use bailiwick_model::access_rule::{AccessRule, RuleTerms};
 use bailiwick_model::ceiling::Ceiling;
 use bailiwick_model::ids::{RuleId, Tick};
-use bailiwick_model::local_limits::{LocalLimit, LocalLimits, copies};
+use bailiwick_model::local_limits::{LocalLimit, LocalLimits};
 use bailiwick_model::object::{Delta, Object};
 use bailiwick_model::place::Place;
 use bailiwick_model::reach::Reach;
@@ -29,7 +29,6 @@ pub(crate) fn warnings(org: Transition<'_>, changes: &[Delta]) -> Vec<Arc<str>> 
         if let Some(Object::Rule(old)) = &change.before {
             let new = org.new.written_rule(&old.id);
             warnings.extend(new.as_ref().and_then(|new| warn_of_amount(org.new, &old.terms, new)));
-            warnings.extend(warn_of_copies(org, old, new.as_deref(), now));
         }
     }
     warnings.into_iter().map(Arc::from).collect()
@@ -141,35 +140,5 @@ fn warn_of_amount(org: &OrgState, old: &RuleTerms, rule: &AccessRule) -> Option<
     (amount < before.amount && !higher.is_empty()).then(|| {
         let higher = list_items(higher);
         format!("rule `{id}` permits up to {amount}, but its higher limits stay: {higher}")
-    })
-}
-
-/// Warns of the copies that an edit or the removal of their rule leaves as they are.
-fn warn_of_copies(
-    org: Transition<'_>,
-    old: &AccessRule,
-    new: Option<&AccessRule>,
-    now: Tick,
-) -> Option<String> {
-    let without_places =
-        |terms: &RuleTerms| RuleTerms { at: Vec::new(), except: Vec::new(), ..terms.clone() };
-    if new.is_some_and(|new| without_places(&new.terms) == without_places(&old.terms)) {
-        return None;
-    }
-
-    let mut copies = copies::copies_of(org.old, old, now);
-    copies.retain(|copy| org.new.written_rule(&copy.id).is_some_and(|it| it.terms == copy.terms));
-    let names = copies.iter().map(|copy| {
-        let places = Vec::from_iter(copy.terms.at.iter().map(Place::to_string));
-        format!("{} at {}", copy.id, places.join(", "))
-    });
-
-    (!copies.is_empty()).then(|| {
-        format!(
-            "the change of rule `{}` does not reach its unlinked copies: {}; change them too, and \
-             lint the policy to see how to convert them",
-            old.id,
-            list_items(names)
-        )
     })
 }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use bailiwick_model::access_rule::{AccessRule, RuleTerms};
 use bailiwick_model::action_table::{Row, Table};
 use bailiwick_model::command::Actor;
-use bailiwick_model::condition::{Clause, Comparison, Test};
+use bailiwick_model::condition::{Clause, RuleTest, Test};
 use bailiwick_model::ids::{RuleId, Tick};
 use bailiwick_model::limits::EXAMPLES_MAX;
 use bailiwick_model::local_limits::LocalLimits;
@@ -41,9 +41,8 @@ pub(crate) fn warnings(org: Transition<'_>, changes: &[Delta], actor: &Actor) ->
 /// Names the restrictions that a rule loses. A removed place restricts nothing any more.
 fn warn_of_rule(org: &OrgState, old: &RuleTerms, rule: &AccessRule) -> Vec<String> {
     let new = &rule.terms;
-    let kept = new.conditions();
 
-    let tests = old.tests.iter().filter(|it| it.lowered().iter().any(|it| is_dropped(it, &kept)));
+    let tests = RuleTest::dropped(&old.tests, &new.tests);
     let covered = PlaceSet::new(org, &new.at);
     let (left, widened): (Vec<_>, Vec<_>) = (old.at.iter())
         .filter(|it| new.at.is_empty() || (it.is_known(org) && !new.at.contains(it)))
@@ -91,25 +90,9 @@ fn dropped_from_row<'a>(old: &'a Table, row: &Row) -> Vec<&'a Test> {
 
     let predecessors = old.rows.iter().filter(is_same_grant);
     predecessors
-        .map(|it| Vec::from_iter(it.require.iter().filter(|test| is_dropped(test, &kept))))
+        .map(|it| Vec::from_iter(it.require.iter().filter(|test| kept.drops(test))))
         .min_by_key(Vec::len)
         .unwrap_or_default()
-}
-
-/// Whether a clause neither implies a test, nor has it with other values, which the impact shows.
-fn is_dropped(test: &Test, kept: &Clause) -> bool {
-    let is_upper = |it: &Comparison| matches!(it, Comparison::Below | Comparison::AtMost);
-    let is_adjusted = |other: &Test| match (test, other) {
-        (Test::Compare(one, old, _), Test::Compare(same, new, _)) => {
-            one == same && is_upper(old) == is_upper(new)
-        }
-        (Test::OneOf(one, _), Test::OneOf(same, _)) => one == same,
-        (Test::Time(_), Test::Time(_)) => true,
-        _other => false,
-    };
-
-    !kept.tests.iter().any(is_adjusted)
-        && !kept.implies(&Clause { tests: vec![test.clone()], ..Clause::default() })
 }
 
 /// Names the rules that raise a limit at the places that move into their reach.

@@ -37,9 +37,9 @@ fn set_table(rows: &[&[&str]]) -> Command {
 #[test]
 fn a_table_edit_is_urgent_by_any_route_unless_the_table_grows() {
     let mut world = two_owners();
-    assert_eq!(urgency(&world, &set_table(&[&["resource.cost <= 90"]])), Growth);
-    world.ok(set_table(&[&["resource.cost <= 90"]]));
-    let raised = world.ok_row(set_table(&[&["resource.cost <= 100"]]));
+    assert_eq!(urgency(&world, &set_table(&[&["resource.cost >= 90"]])), Growth);
+    world.ok(set_table(&[&["resource.cost >= 90"]]));
+    let raised = world.ok_row(set_table(&[&["resource.cost >= 80"]]));
 
     let lower: &[&[&str]] = &[&["resource.cost <= 99.95", "resource.cost > 0"]];
     let file = apply(&world, json!({"action-tables": {"wish": table(lower)}}));
@@ -49,7 +49,7 @@ fn a_table_edit_is_urgent_by_any_route_unless_the_table_grows() {
     let proposal = world.proposed("acme-ann", set_table(lower));
     assert_eq!(urgency(&world, &approve(proposal)), Urgent);
 
-    let larger = set_table(&[&["resource.cost <= 100"], &["resource.cost > 500"]]);
+    let larger = set_table(&[&["resource.cost >= 80"], &["resource.cost > 500"]]);
     assert_eq!(urgency(&world, &larger), Growth);
 }
 

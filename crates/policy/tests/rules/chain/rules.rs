@@ -169,7 +169,6 @@ fn ac_26_probable_mistakes_are_pointed_out() {
         (rule_except("north", &["store:nice"]), "exceptions without effect"),
         (rule_except("north", &["zone:north"]), "permits nothing"),
         (rule_at("north", &["org"]), "no longer limited"),
-        (rule("void", "cashiers", "sale/void", &["resource.total <= 9"]), "no lower limit"),
         (rule("upper", "cashiers", "Refund/issue", &[]), "case-sensitive"),
     ] {
         assert_warns(&mut world, command, warning);

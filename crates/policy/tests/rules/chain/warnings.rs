@@ -117,7 +117,7 @@ fn ac_29_inherited_hours_for_a_date_name_the_closed_stores_that_they_open() {
 #[test]
 fn ac_26_a_local_limit_that_ends_under_an_exception_is_reported() {
     let mut world = with_limit();
-    assert_warns(&mut world, north_rule(30, days(0, 7)), "which does not expire");
+    assert_warns(&mut world, north_rule(30, days(0, 7)), "a local limit of that rule");
 
     let gap = "no rule permits `refund/issue` to user group `cashiers` at zone:north";
     assert_both_warn(&mut world, rule_except("till", &["zone:north"]), gap);
@@ -134,7 +134,6 @@ fn ac_26_a_local_limit_that_ends_under_an_exception_is_reported() {
 #[test]
 fn ac_26_the_spellings_of_other_tools_are_reported() {
     for (test, warning) in [
-        ("resource.seller != principal", "the text \"principal\""),
         ("resource.properties.status = open", "tests resource.properties.status, which"),
         ("resource.id = 7", "tests resource.id, which"),
     ] {
@@ -142,7 +141,9 @@ fn ac_26_the_spellings_of_other_tools_are_reported() {
         assert_both_warn(&mut world, rule("till", "cashiers", "refund/issue", &[test]), warning);
         assert_eq!(findings(&world, "test_misleading"), ["rule:till"]);
     }
-    assert_silent(&mut chain(), rule("till", "cashiers", "refund/issue", &["context.role = user"]));
+    for test in ["context.role = user", r#"context.role != "principal""#] {
+        assert_silent(&mut chain(), rule("till", "cashiers", "refund/issue", &[test]));
+    }
 }
 
 #[test]

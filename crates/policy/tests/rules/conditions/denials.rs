@@ -11,7 +11,11 @@ use serde_json::{Value as Json, json};
 use super::{apply, build};
 
 fn shop(rows: &[&[&str]]) -> Json {
-    let row = |tests| json!({"action": "issue", "require": tests, "scopes": ["pay.small"]});
+    let row = |tests: &&[&str]| {
+        let is_limited = tests.iter().any(|test| test.contains("<="));
+        let tests = [*tests, is_limited.then_some("resource.amount >= 0").as_slice()].concat();
+        json!({"action": "issue", "require": tests, "scopes": ["pay.small"]})
+    };
     let properties = json!({
         "resource.amount": "number",
         "resource.currency": "text",

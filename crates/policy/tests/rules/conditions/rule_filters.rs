@@ -42,7 +42,9 @@ fn any_rule(action: &'static str) -> impl Strategy<Value = Command> {
         (0..9, select(&GROUPS), subsequence(tests, 0..=3), somewhere(), somewhere(), period());
 
     parts.prop_map(move |(number, group, tests, at, except, bounds)| {
-        let terms = terms(group, action, &tests);
+        let is_limited = tests.iter().any(|test| test.contains('<'));
+        let lower = is_limited.then_some("resource.amount >= -1");
+        let terms = terms(group, action, &[&tests[..], lower.as_slice()].concat());
         let terms = RuleTerms { at: places(&at), except: places(&except), bounds, ..terms };
         set_rule(&format!("r{number}"), terms)
     })

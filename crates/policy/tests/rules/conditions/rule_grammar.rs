@@ -85,14 +85,14 @@ fn a_faulty_test_of_a_rule_is_rejected_with_a_remedy() {
 #[test]
 fn a_property_has_one_type_in_an_action_and_the_right_one_of_a_pair_no_other_use() {
     let mut world = chain();
-    let tests = ["resource.amount <= resource.paid", "context.cashier != subject"];
+    let tests = ["resource.amount >= resource.paid", "context.cashier != subject"];
     world.ok(rule("first", "cashiers", "refund/issue", &tests));
 
     for (test, remedy) in [
         ("resource.amount = high", "one type"),
         ("context.cashier = kim", "one type"),
         ("resource.paid in 0..50", "second name"),
-        ("resource.fee <= resource.paid", "second name"),
+        ("resource.fee >= resource.paid", "second name"),
         ("resource.paid >= resource.amount", "swap the sides"),
     ] {
         let message = world.rejection(rule("second", "managers", "refund/issue", &[test])).message;
@@ -100,7 +100,7 @@ fn a_property_has_one_type_in_an_action_and_the_right_one_of_a_pair_no_other_use
         world.ok(rule("other", "managers", "refund/view", &[test]));
     }
 
-    let compatible = ["resource.amount > resource.paid", "resource.amount <= context.float"];
+    let compatible = ["resource.amount > resource.paid", "resource.amount >= context.float"];
     world.ok(rule("second", "managers", "refund/issue", &compatible));
 }
 

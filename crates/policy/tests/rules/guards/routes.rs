@@ -14,14 +14,17 @@ use bailiwick_policy::outcome::Outcome;
 
 use super::{Step, Verdict, ensure};
 
-/// The warnings that say how a result differs from its request, by a part of their text. Another
-/// request for the same result has no such difference.
+/// The warnings that say how a result differs from its request, by a part of their text. A file
+/// that asks for the same result has no such difference.
 const ABOUT_THE_REQUEST: &[&str] = &[
     "also has placed members",
     "already end later",
     "not copied",
     "other assignments also apply at the added places",
-    "removed too",
+    "these rules apply only at",
+    "the rules of user group",
+    "the unlinked copies of rule",
+    "so it is removed too",
     "do not exist, so they are not removed",
     "another membership of the same group still covers",
     "temporary places remain until",
@@ -49,8 +52,8 @@ impl Tally {
         ensure(unseen.is_none(), || format!("the preview lacks the warning {unseen:?}"))?;
 
         let file = Mutation::Apply { org: id("acme"), changes: step.changes.to_vec() };
-        self.compare(step, "file", file.into_command())?;
-        self.compare(step, "compound", compound(vec![command.clone()], Vec::new()))
+        self.compare(step, "file", file.into_command(), ABOUT_THE_REQUEST)?;
+        self.compare(step, "compound", compound(vec![command.clone()], Vec::new()), &[])
     }
 
     /// Whether each route has repeated a good part of the changes.
@@ -59,7 +62,13 @@ impl Tally {
     }
 
     /// A route that cannot make the same change is skipped.
-    fn compare(&mut self, step: &Step<'_>, route: &'static str, command: Command) -> Verdict {
+    fn compare(
+        &mut self,
+        step: &Step<'_>,
+        route: &'static str,
+        command: Command,
+        ignored: &[&str],
+    ) -> Verdict {
         let executed = step.before.clone().try_as(step.actor.clone(), command);
         let Outcome::Committed { warnings, .. } = executed.outcome else { return Ok(()) };
         if changed_objects(&executed.changes) != changed_objects(step.changes) {
@@ -67,7 +76,7 @@ impl Tally {
         }
 
         *self.0.entry(route).or_default() += 1;
-        let [own, other] = [step.warnings, &warnings].map(about_the_result);
+        let [own, other] = [step.warnings, &warnings].map(|all| without(all, ignored));
         let differing = Vec::from_iter(own.symmetric_difference(&other));
         ensure(differing.is_empty(), || format!("a {route} has other warnings: {differing:#?}"))
     }
@@ -77,9 +86,9 @@ fn changed_objects(changes: &[Delta]) -> BTreeSet<ObjectId> {
     changes.iter().filter_map(Delta::id).collect()
 }
 
-fn about_the_result(warnings: &[Arc<str>]) -> BTreeSet<&str> {
+fn without<'a>(warnings: &'a [Arc<str>], ignored: &[&str]) -> BTreeSet<&'a str> {
     let all = warnings.iter().map(|warning| &**warning);
-    all.filter(|warning| !ABOUT_THE_REQUEST.iter().any(|part| warning.contains(part))).collect()
+    all.filter(|warning| !ignored.iter().any(|part| warning.contains(part))).collect()
 }
 
 #[test]

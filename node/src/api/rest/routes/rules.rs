@@ -4,23 +4,26 @@ mod limits;
 
 use std::str::FromStr;
 
-use bailiwick_policy::command::Command;
+use bailiwick_policy::command::{Command, Field};
+use bailiwick_policy::condition::{RuleTest, WrittenRuleTest};
 use bailiwick_policy::ids::{ObjectId, OrgCode, RuleId, UserGroupId, UserId};
 use bailiwick_policy::limits::{RULE_PLACES_MAX, RULE_TESTS_MAX};
-use bailiwick_policy::model::access_rule::{AccessRule, RuleCommand, RuleTerms};
+use bailiwick_policy::model::access_rule::{
+    AccessRule, RuleCommand, RuleEdit, RuleTerms, TimeLimit,
+};
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::Object;
 use bailiwick_policy::place::Place;
 use bailiwick_rpc::api::RuleFilter;
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 
 use super::fields::{sorted, valid_list};
 use super::staff::assignments::bounds;
 use crate::api::rest::representation::{MergePatch, Replacement};
 use crate::api::rest::{
-    Api, Call, Consistency, Deleted, Metadata, Org, Page, Paging, Path, Problem, Query, Reading,
-    Reply, Shown, Tagged, Time, Update, Valid, Written,
+    Api, Call, Consistency, Deleted, Metadata, Org, Page, Paging, Patch, Path, Problem, Query,
+    Reading, Reply, Shown, Tagged, Time, Update, Valid, Written,
 };
 use crate::service::Snapshot;
 
@@ -29,7 +32,7 @@ pub fn register(api: &mut Api) {
     api.tag("Rules", "Rules, and the opening hours that they can test.");
     api.get("/v1/orgs/{org}/rules", "listRules", "List rules", list);
     api.get(item, "getRule", "Get a rule", get);
-    api.put(item, "setRule", "Create or replace a rule", set);
+    api.put(item, "setRule", "Create or change a rule", set);
     api.patch(item, "updateRule", "Update a rule", patch);
     api.delete(item, "deleteRule", "Delete a rule", delete);
     limits::register(api);
@@ -77,40 +80,85 @@ struct RuleBody {
     group: Valid<UserGroupId>,
     /// The type of resource and the action, such as `refund/issue`.
     allow: String,
-    /// The tests that must all hold, such as `resource.amount in 0..50`.
+    /// The tests that must all hold, such as `resource.amount in 0..50`. If omitted, they are
+    /// unchanged.
+    #[serde(default, deserialize_with = "not_null", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Vec<String>", length(max = RULE_TESTS_MAX))]
+    tests: Option<Vec<String>>,
+    /// Where the rule applies. If omitted, this is unchanged, and `org` for a new rule.
+    #[serde(default, deserialize_with = "not_null", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Vec<Valid<Place>>", length(min = 1, max = RULE_PLACES_MAX))]
+    places: Option<Vec<Valid<Place>>>,
+    /// The places at whose stores the rule does not apply. If omitted, they are unchanged.
+    #[serde(default, deserialize_with = "not_null", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Vec<Valid<Place>>", length(max = RULE_PLACES_MAX))]
+    except_places: Option<Vec<Valid<Place>>>,
+    /// If omitted, this is unchanged.
     #[serde(default)]
-    #[schemars(length(max = RULE_TESTS_MAX))]
-    tests: Vec<String>,
-    /// Where the rule applies.
-    #[serde(default = "everywhere")]
-    #[schemars(length(min = 1, max = RULE_PLACES_MAX))]
-    places: Vec<Valid<Place>>,
-    /// The places at whose stores the rule does not apply.
+    from: Patch<Time>,
+    /// If omitted, this is unchanged.
     #[serde(default)]
-    #[schemars(length(max = RULE_PLACES_MAX))]
-    except_places: Vec<Valid<Place>>,
-    from: Option<Time>,
-    until: Option<Time>,
+    until: Patch<Time>,
 }
 
 impl RuleBody {
-    fn into_command(self, org: OrgCode) -> Result<Command, Problem> {
+    /// An edit of the stored rule, or else the creation of one.
+    fn into_command(self, org: OrgCode, stored: Option<&Rule>) -> Result<Command, Problem> {
         // A list that is empty by accident must not mean the whole organisation.
-        if self.places.is_empty() {
+        if self.places.as_ref().is_some_and(Vec::is_empty) {
             let cause = "must not be empty: `org` is the whole organisation";
             return Err(Problem::invalid("places", cause));
         }
 
-        let terms = RuleTerms {
-            group: self.group.0.as_str().into(),
-            allow: self.allow.parse().map_err(|cause| Problem::invalid("allow", cause))?,
-            tests: parse_each("tests", &self.tests)?,
-            at: sorted(&self.places),
-            except: sorted(&self.except_places),
-            bounds: bounds(self.from, self.until),
+        let group = self.group.0.as_str().into();
+        let allow = self.allow.parse().map_err(|cause| Problem::invalid("allow", cause))?;
+        let tests = self.tests.map(|texts| parse_tests(&texts, stored)).transpose()?;
+        let at = self.places.map(|places| sorted(&places));
+        let except = self.except_places.map(|places| sorted(&places));
+
+        let request = if stored.is_some() {
+            let [from, until] = [self.from, self.until].map(time_limit);
+            let (group, allow) = (Some(group), Some(allow));
+            RuleCommand::Edit(RuleEdit { group, allow, tests, at, except, from, until })
+        } else {
+            RuleCommand::Create(RuleTerms {
+                group,
+                allow,
+                tests: tests.unwrap_or_default(),
+                at: at.unwrap_or_default(),
+                except: except.unwrap_or_default(),
+                bounds: bounds(self.from.or(None), self.until.or(None)),
+            })
         };
-        Ok(Mutation::Rule { org, id: self.id.0, request: RuleCommand::Set(terms) }.into_command())
+        Ok(Mutation::Rule { org, id: self.id.0, request }.into_command())
     }
+}
+
+fn time_limit(Patch(field): Patch<Time>) -> Option<TimeLimit> {
+    match field {
+        Field::Keep => None,
+        Field::Clear => Some(TimeLimit::Unlimited),
+        Field::To(time) => Some(TimeLimit::At(time.0)),
+    }
+}
+
+/// Refuses a misleading test, unless the stored rule already has it.
+fn parse_tests(texts: &[String], stored: Option<&Rule>) -> Result<Vec<RuleTest>, Problem> {
+    let stored: Vec<RuleTest> = parse_each("tests", stored.map_or(&[], |rule| &rule.tests))?;
+    let written: Vec<WrittenRuleTest> = parse_each("tests", texts)?;
+
+    for (index, test) in written.iter().enumerate() {
+        test.check(stored.iter())
+            .map_err(|cause| Problem::invalid(&format!("tests[{index}]"), cause))?;
+    }
+    Ok(written.iter().map(|it| it.test().clone()).collect())
+}
+
+/// A list that was lost on its way must not lift a rule's limits.
+fn not_null<'de, T: Deserialize<'de>, D: Deserializer<'de>>(
+    from: D,
+) -> Result<Option<T>, D::Error> {
+    T::deserialize(from).map(Some)
 }
 
 /// Parses the items of a list. The error names the item.
@@ -185,8 +233,12 @@ async fn set(
     body: Replacement<RuleBody, Rule>,
 ) -> Result<Written<Rule>, Problem> {
     let id = AccessRule::object_id(&org, &path.id.0);
-    let submitted = update.set_stored(&id, body.into_inner().into_command(org)?).await?;
-    Ok(submitted.written(|applied| Shown::stored(applied, &id, view)))
+    let derive = async {
+        let current = find(update.snapshot().await?, &id).ok();
+        update.check(&id, current.is_some()).await?;
+        body.into_inner().into_command(org, current.as_ref())
+    };
+    Ok(update.submit_with(derive).await?.written(|applied| Shown::stored(applied, &id, view)))
 }
 
 async fn patch(
@@ -200,7 +252,13 @@ async fn patch(
     let derive = async {
         let current = find(update.snapshot().await?, &id)?;
         update.check(&id, true).await?;
-        patch.apply(&current)?.into_command(org)
+
+        // The patched body lacks only the lists that `null` has reset.
+        let mut body = patch.apply(&current)?;
+        body.tests.get_or_insert_default();
+        body.places.get_or_insert_with(everywhere);
+        body.except_places.get_or_insert_default();
+        body.into_command(org, Some(&current))
     };
     Ok(update.submit_with(derive).await?.written(|applied| Shown::stored(applied, &id, view)))
 }

@@ -62,6 +62,28 @@ async fn a_rule_is_set_patched_and_deleted() {
 }
 
 #[tokio::test]
+async fn a_put_keeps_the_fields_that_it_omits() {
+    let node = shop().await;
+    let limits = json!({
+        "tests": ["resource.amount in 0..50"], "places": ["zone:coast"],
+        "except_places": ["store:deal"], "until": "2099-01-01T00:00:00.250Z",
+    });
+    node.send("PUT rules/till", limit()).await.expect(200);
+    node.send("PATCH rules/till", limits.clone()).await.expect(200);
+
+    let mut body = json!({"group": "managers", "allow": "refund/issue"});
+    let rule = node.send("PUT rules/till", body.clone()).await.expect(200).json;
+    for (field, value) in limits.as_object().unwrap() {
+        assert_eq!(rule[field], *value, "{field}");
+    }
+
+    body["tests"] = json!([]);
+    body["until"] = Value::Null;
+    let rule = node.send("PUT rules/till", body).await.expect(200).json;
+    assert_eq!([&rule["tests"], &rule["until"]], [&json!([]), &Value::Null]);
+}
+
+#[tokio::test]
 async fn ac_30_local_limits_are_set_listed_and_removed() {
     let node = shop().await;
     node.send("PUT rules/till", limit()).await.expect(200);
@@ -112,6 +134,7 @@ async fn bad_input_names_its_field() {
         ("id", json!("other"), "id"),
         ("allow", json!("refund"), "allow"),
         ("tests", json!(["store is open", "amount"]), "tests[1]"),
+        ("tests", json!(["resource.soldBy != principal"]), "tests[0]"),
         ("tests", Value::Null, "tests"),
         ("places", json!([]), "places"),
         ("except_places", json!(["deal"]), "except_places[0]"),

@@ -197,7 +197,7 @@ async fn describe_group(node: &Deployment, run: usize) -> Result<Cost, String> {
 
 /// Previews a refund limit for managers that is higher than any that `confirm_limit` sets.
 async fn preview_limit(node: &Deployment, run: usize) -> Result<Cost, String> {
-    let limit = format!("resource.amount <= {}", 1_000 + run);
+    let limit = format!("resource.amount in 0..{}", 1_000 + run);
     let args = ["--dry-run", "rule", "edit", "office-refund", "--if", &limit, "--if", MFA];
     let (cost, preview) = node.measure_json(&args).await?;
 
@@ -214,7 +214,7 @@ async fn preview_limit(node: &Deployment, run: usize) -> Result<Cost, String> {
 async fn confirm_limit(node: &Deployment, run: usize) -> Result<Cost, String> {
     const RULE: &str = "rules/office-refund";
 
-    let limit = format!("resource.amount <= {}", 501 + run);
+    let limit = format!("resource.amount in 0..{}", 501 + run);
     let patch = json!({"tests": [limit, MFA]}).to_string();
 
     let preview = node.rest("PATCH", &format!("{RULE}?dry_run=true"), patch.clone()).await?;
@@ -268,7 +268,7 @@ async fn export(node: &Deployment) -> Result<Cost, String> {
 
 async fn lint(node: &Deployment) -> Result<Cost, String> {
     let (cost, findings) = node.measure_json(&["policy", "lint"]).await?;
-    verify("findings", count(&findings["counts"]["lower_limit_missing"])?, 2_usize)?;
+    verify("findings", count(&findings["counts"]["test_misleading"])?, 1_usize)?;
     Ok(cost)
 }
 

@@ -172,20 +172,21 @@ fn endpoints() -> Map<String, Value> {
     endpoints
 }
 
-/// The amounts have no lower limit, so that `lint` has something to find.
+/// One rule tests `resource.id`, so that `lint` has something to find.
 fn refund_limits() -> Value {
     json!({
         "till-refund": {
             "group": "clerks",
             "allow": "refund/issue",
-            "if": ["resource.amount <= 50", "creator != subject", "store is open"],
+            "if": ["resource.amount in 0..50", "creator != subject", "store is open"],
         },
         "office-refund": {
             "group": "supervisors",
             "allow": "refund/issue",
-            "if": ["resource.amount <= 500", "context.mfa = true"],
+            "if": ["resource.amount in 0..500", "context.mfa = true"],
         },
         "view-refund": {"group": "clerks", "allow": "refund/view"},
+        "audit-refund": {"group": "supervisors", "allow": "refund/audit", "if": ["resource.id = 7"]},
     })
 }
 

@@ -20,7 +20,7 @@ const ROW_LINES: usize = 4;
 
 const CONDITION: FormField = FormField::new(
     "Condition",
-    "Such as resource.amount <= 50, or creator != subject. Optional.",
+    "Such as resource.amount >= 0, or creator != subject. Optional.",
     Kind::Checked(|text| bailiwick_policy::condition::parse_all(text).map(drop)),
 )
 .flag("--require");

@@ -158,14 +158,17 @@ fn edit_flags(form: &Form) -> Result<Vec<String>, String> {
     let mut flags = Vec::new();
     for (field, clearing_flag) in clearing_flags {
         let entry = form.entry_for(field);
-        match entry.text.as_deref() {
-            None => {}
-            Some("") => flags.push(clearing_flag.to_owned()),
-            Some(_) if field == TESTS => {
-                let tests = entry.parse_required(parse_tests)?;
-                flags.extend(tests.iter().map(|test| format!("--if={test}")));
-            }
-            Some(_) => flags.extend(form.flag(field)),
+        let Some(text) = entry.text.as_deref() else { continue };
+
+        // The form has shown the whole list, so an item that it lacks was deleted on purpose.
+        if text.is_empty() || field == TESTS || field == EXCEPT {
+            flags.push(clearing_flag.to_owned());
+        }
+        if field == TESTS {
+            let tests = entry.parse(parse_tests)?.unwrap_or_default();
+            flags.extend(tests.iter().map(|test| format!("--if={test}")));
+        } else if !text.is_empty() {
+            flags.extend(form.flag(field));
         }
     }
 

@@ -93,9 +93,11 @@ pub fn limit(fake: &Fake, place: &str, flags: &str) -> Seen {
 #[track_caller]
 pub fn copy(fake: &Fake, place: &str, amount: u32, flags: &str) -> String {
     let id = format!("{}-cashiers-refund", place.split_once(':').unwrap().1);
-    let terms =
-        format!("--group Cashiers --allow refund/issue --if 'resource.amount in 0..{amount}'");
+    let terms = "--group Cashiers --allow refund/issue --if 'resource.amount in 0..999'";
+
+    // A rule that would limit nothing yet cannot be created.
     done(fake, &format!("rule create {id} {terms} --place {place} {flags}"));
+    done(fake, &format!("rule edit {id} --up-to {amount}"));
     id
 }
 

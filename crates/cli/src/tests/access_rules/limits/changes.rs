@@ -138,7 +138,7 @@ fn a_deferred_edit_of_other_fields_survives_a_new_limit() {
 
 #[test]
 fn a_deferred_limit_conflicts_once_its_rule_limits_something_else() {
-    for edit in ["--allow refund/void", "--if 'resource.percent in 0..50'"] {
+    for edit in ["--allow refund/void", "--no-if --if 'resource.percent in 0..50'"] {
         let fake = chain();
         limit(&fake, "store:york", &format!("--up-to 80 --when {}", day(1)));
         assert_has(&printed(&done(&fake, &format!("rule edit till {edit}"))), "voids pending work");
@@ -246,8 +246,9 @@ fn a_refused_move_names_no_limit_to_an_admin() {
 #[test]
 fn a_limit_that_a_rule_with_more_conditions_exceeds_gets_a_warning() {
     let fake = chain();
-    let terms = "--group Cashiers --allow refund/issue --if 'resource.amount in 0..40'";
+    let terms = "--group Cashiers --allow refund/issue --if 'resource.amount in 0..60'";
     done(&fake, &format!("rule create verified {terms} --if 'context.mfa = true'"));
+    done(&fake, "rule edit verified --up-to 40");
 
     let seen = done(&fake, "rule limit till --place store:york --up-to 10");
     assert_has(&printed(&seen), "rule `verified` permits more to the same group there");

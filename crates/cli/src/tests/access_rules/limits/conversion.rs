@@ -33,17 +33,26 @@ fn lint_prints_the_command_that_converts_a_copy() {
 }
 
 #[test]
-fn an_edit_warns_of_the_copies_that_it_misses_and_lint_finds_them_afterwards() {
+fn an_edit_that_would_miss_a_copy_names_the_command_that_converts_it() {
+    let fake = with_lower_copy();
+    let edit = "rule edit till --add-if 'context.mfa = true'";
+
+    let refusal = run(&fake, edit).stderr;
+    let (_, command) = refusal.split_once("convert them with `bailiwick ").expect(&refusal);
+    done(&fake, command.split_once('`').unwrap().0);
+
+    done(&fake, edit);
+    assert_eq!(run(&fake, "check kim refund/issue amount=1 --place york").exit, Exit::Denied);
+}
+
+#[test]
+fn lint_finds_a_copy_that_has_other_conditions() {
     let fake = with_lower_copy();
 
-    let seen = done(&fake, "rule edit till --add-if 'context.mfa = true'");
-    assert_has(
-        &printed(&seen),
-        &format!("does not reach its unlinked copies: `{COPY} at store:york`"),
-    );
+    done(&fake, &format!("rule edit {COPY} --add-if 'context.mfa = true'"));
     assert_has(&run(&fake, "policy lint").stdout, &format!("rule `{COPY}` has other conditions"));
 
-    done(&fake, &format!("rule edit {COPY} --add-if 'context.mfa = true'"));
+    done(&fake, "rule edit till --add-if 'context.mfa = true'");
     limit(&fake, "store:york", "--up-to 20");
     assert_eq!(fake.org("acme").written_rules().count(), 1);
 }
@@ -117,8 +126,7 @@ fn a_copy_that_cannot_be_converted_blocks_only_its_own_place() {
 #[test]
 fn a_conversion_may_change_the_amount_that_the_command_asks_for() {
     let fake = chain();
-    let terms = "--group Cashiers --allow refund/issue --if 'resource.amount in 0..10'";
-    done(&fake, &format!("rule create low {terms} --place zone:north"));
+    copy(&fake, "zone:north", 10, "");
 
     limit(&fake, "zone:north", "--up-to 10");
     assert_amounts(&fake, &[("york", 10), ("web", 50)]);

@@ -27,7 +27,7 @@ fn an_export_has_the_rule_as_written_and_stays_equal_once_a_limit_has_expired() 
     let fake = with_limits();
     let export = done(&fake, "export org").stdout;
     assert_has(&export, "up-to: 19.99");
-    assert!(!export.contains("till-york") && !export.contains("except"), "{export}");
+    assert!(!export.contains("till-york") && export.contains("except: []"), "{export}");
 
     let is_unchanged = |fake: &Fake| {
         let revision = fake.revision();

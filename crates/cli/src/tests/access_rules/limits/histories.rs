@@ -134,7 +134,12 @@ fn the_oracle_finds_that_a_new_condition_misses_an_unlinked_copy() {
     let limit = Asked { place: "store:york", amount: 20, from: None, until: None };
     history.add_copy(limit);
     probes::check_decisions(&history.state(), &history.oracle, 0).unwrap();
-    history.take(Step::Ask(Ask::RequireMfa(true))).unwrap();
+
+    let policy = "rules: {york-cashiers-refund: {}, till: {if: [resource.amount in 0..50, \
+                  context.mfa = true]}}";
+    let path = file(history.fake(), "mfa.yaml", policy);
+    done(history.fake(), &format!("policy apply {path} --yes"));
+    history.oracle.apply(Ask::RequireMfa(true), 0);
 
     let fault = probes::check_decisions(&history.state(), &history.oracle, 0).unwrap_err();
     assert!(fault.to_string().contains("0 at store:york on day 0, mfa false"), "{fault}");
