@@ -7,7 +7,7 @@ use std::process::ExitCode;
 
 use bailiwick_admin::parse;
 use bailiwick_admin::time;
-use bailiwick_cli::{self as cli, api, built_ins, irreversible, limit_table, sentence, show};
+use bailiwick_cli::{self as cli, api, built_ins, limit_table, sentence, show};
 
 pub mod console;
 

@@ -28,9 +28,10 @@ use bailiwick_policy::report::document::{BadDocument, Document};
 use bailiwick_policy::state::{OrgState, State};
 use bailiwick_rpc::api::ApiError;
 
+pub use self::batches::has_interim_access;
 pub use self::export::{Caller, PolicyExport, export};
 pub use self::locate::locate_rejection;
-pub use self::omissions::uncompared;
+pub use self::omissions::{ended_loans, pruned, uncompared};
 pub use self::source::{Source, load};
 pub use self::standalone::Standalone;
 use crate::submit::{TOO_LARGE, can_be_previewed};
@@ -66,6 +67,12 @@ pub enum PolicyFileError {
          large, apply one section at a time"
     )]
     PruneTooLarge,
+    #[error(
+        "the change needs several batches, and between them some subjects may have access that \
+         neither the present policy nor the file gives, or lack access that both give: split the \
+         file, and apply the parts in the order that you intend"
+    )]
+    InterimAccess,
     #[error("organisation `{0}` not found, or not visible to this credential")]
     UnknownOrg(OrgCode),
     #[error(
@@ -88,6 +95,7 @@ impl PolicyFileError {
             Self::Invalid { .. } => "invalid_policy_file",
             Self::OtherOrg { .. } => "export_of_other_org",
             Self::PruneTooLarge => "too_large_to_preview",
+            Self::InterimAccess => "interim_access",
             Self::UnknownOrg(_) => "org_unknown",
             Self::ExportForbidden(_) => ApiError::FORBIDDEN,
             Self::Serialize(_) => "serialization_failed",
@@ -143,13 +151,6 @@ pub fn plan(
         return Err(PolicyFileError::PruneTooLarge);
     }
     Ok(commands)
-}
-
-/// The warnings about the commands from [`plan`] that the cluster cannot derive from each of them.
-pub fn warnings(state: &State, commands: &[Command]) -> Vec<String> {
-    let mut warnings = batches::warnings(state, commands);
-    warnings.extend(omissions::ended_loans(commands));
-    warnings
 }
 
 /// Returns the changes and the impact of the commands from [`plan`], without validating them. The

@@ -131,7 +131,7 @@ pub(crate) async fn apply(
     fingerprint: Option<&str>,
     out: &mut Out<'_>,
 ) -> Result<ApplyResult, CliError> {
-    let planned = plan(context, &args.file, args.into()).await?;
+    let planned = plan_to_apply(context, args).await?;
     if planned.commands.is_empty() {
         return Ok(ApplyResult::Unchanged(Box::new(Unchanged {
             revision: planned.revision,
@@ -146,6 +146,7 @@ pub(crate) async fn apply(
     context.writable()?;
 
     let warnings = planned.warnings();
+    let pruned = policy_file::pruned(&planned.commands, args.prune);
     let expect = args.expect.as_deref();
     let is_reviewed = expect.is_some() || confirm::is_interactive(context);
     let local_preview = if is_reviewed { large::preview(context, &planned).await? } else { None };
@@ -155,6 +156,7 @@ pub(crate) async fn apply(
         expect,
         local_preview: local_preview.as_ref(),
         warnings: &warnings,
+        pruned: &pruned,
         ..WriteOptions::default()
     };
 
@@ -176,7 +178,7 @@ pub(crate) async fn preview(
     context: &Context<'_>,
     args: &Apply,
 ) -> Result<PreviewResult, CliError> {
-    let planned = plan(context, &args.file, args.into()).await?;
+    let planned = plan_to_apply(context, args).await?;
     let mut result = match large::preview(context, &planned).await? {
         Some(reply) => PreviewResult(reply),
         None => write::dry_run(context, &planned.commands).await?,
@@ -190,8 +192,22 @@ pub(crate) async fn preview(
 
 /// The commands that make the organisation's policy match the file; none if it already does.
 pub(crate) async fn commands(context: &Context<'_>, args: &Apply) -> Result<Plan, CliError> {
-    let planned = plan(context, &args.file, args.into()).await?;
+    let planned = plan_to_apply(context, args).await?;
     Ok(Plan { warnings: planned.warnings(), commands: planned.commands, reads: Vec::new() })
+}
+
+/// Like [`plan`], for a caller that sends the batches one after the other.
+async fn plan_to_apply(context: &Context<'_>, args: &Apply) -> Result<Planned, CliError> {
+    let planned = plan(context, &args.file, args.into()).await?;
+    if !args.allow_interim_access
+        && policy_file::has_interim_access(&planned.state, &planned.commands)
+    {
+        let error = PolicyFileError::InterimAccess;
+        return Err(CliError::Local(format!(
+            "{error}, or pass --allow-interim-access to accept that"
+        )));
+    }
+    Ok(planned)
 }
 
 impl From<&Apply> for ApplyOptions {
@@ -214,7 +230,10 @@ pub(crate) struct Planned {
 
 impl Planned {
     fn warnings(&self) -> Vec<String> {
-        [policy_file::warnings(&self.state, &self.commands), self.uncompared.clone()].concat()
+        policy_file::ended_loans(&self.commands)
+            .into_iter()
+            .chain(self.uncompared.clone())
+            .collect()
     }
 }
 

@@ -53,7 +53,7 @@ pub use self::grammar::help::presented;
 pub use self::grammar::invocation;
 pub use self::grammar::to_words::{access_words, quoted, to_words};
 pub use self::output::out::wrap;
-pub use self::output::{irreversible, limit_table, new_file, sentence, show};
+pub use self::output::{limit_table, new_file, sentence, show};
 pub use self::questions::holders::count_hidden;
 pub use self::questions::{check, tenures};
 pub use self::reports::{audit, denies};

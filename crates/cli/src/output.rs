@@ -2,7 +2,6 @@
 
 pub(crate) mod bands;
 pub(crate) mod file_format;
-pub mod irreversible;
 pub mod limit_table;
 pub(crate) mod mail;
 pub mod new_file;

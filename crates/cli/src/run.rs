@@ -20,11 +20,10 @@ use crate::context::{Context, Proposing};
 use crate::exit::{CliError, Exit};
 use crate::files::{self, export, import};
 use crate::grammar::retry_key::retry_key;
-use crate::output::irreversible::{IRREVERSIBLE, is_irreversible};
 use crate::output::out::Out;
 use crate::reports::{audit, denies, watch};
 use crate::write::action::{Action, Change, Download, Follow, Plan};
-use crate::write::{self, WriteOptions, erase, requesting, secret};
+use crate::write::{self, WriteOptions, confirm, erase, requesting, secret};
 
 /// Runs, previews, proposes or schedules a subcommand, as its flags say.
 pub(crate) async fn in_mode(
@@ -126,10 +125,6 @@ async fn preview(
 
             let exit = out.report(&preview)?;
             note_request(context, &plan, preview.0.rejected.as_ref().map(|(_, it)| it), out)?;
-            let is_final = |command| is_irreversible(command, &preview.0);
-            if exit == Exit::Done && !out.json && plan.commands.iter().any(is_final) {
-                out.note(IRREVERSIBLE)?;
-            }
             Ok(exit)
         }
         Action::Import(args) => {
@@ -257,6 +252,8 @@ async fn submit(
         Change::Secret(task) => {
             context.writable()?;
             let (command, secret) = task.await?;
+            confirm::before_secret(context, &command, out).await?;
+
             // The secret is printed before anything else is read, so that it cannot be lost.
             let exit = out.report(&secret::register(context, &command, secret).await?)?;
             if exit == Exit::Done

@@ -37,7 +37,6 @@ pub use self::preview::{PreviewResult, impact_lines};
 pub use self::rejection::rejection;
 use crate::context::Context;
 use crate::exit::CliError;
-use crate::output::irreversible::cannot_be_undone;
 use crate::output::out::Out;
 use crate::output::progress::Progress;
 
@@ -56,6 +55,8 @@ pub(crate) struct WriteOptions<'a> {
     pub local_preview: Option<&'a PreviewReply>,
     /// The warnings that the cluster cannot derive from the commands.
     pub warnings: &'a [String],
+    /// The objects that are removed only because a file omits them.
+    pub pruned: &'a [String],
     /// Whether the user has already confirmed the change, by a prompt of its own.
     pub is_confirmed: bool,
 }
@@ -77,9 +78,10 @@ pub(crate) async fn execute(
         None => confirm::before(context, commands, options, out).await?,
     };
     let is_batched = commands.len() > 1;
-    // A single invalid command is sent all the same, so that its rejection is recorded.
+    // A single invalid command is sent all the same, so that its rejection is recorded. One that
+    // prunes is not, because it has not been confirmed and may have become valid.
     if let Some((index, body)) = preview.as_ref().and_then(|preview| preview.rejected.as_ref())
-        && (is_batched || expect.is_some())
+        && (is_batched || expect.is_some() || !options.pruned.is_empty())
     {
         note_dependent_proposal(context, *index, commands.len(), out)?;
         return Ok(ChangeResult::Refused(Refusal(body.clone())));
@@ -106,9 +108,6 @@ pub(crate) async fn execute(
     } else {
         Summary::new(context, commands, base_id.made_at(), out).await
     };
-
-    let is_immediate = context.proposing.is_none() && context.scheduling.is_none();
-    let is_final = is_immediate && commands.iter().any(|it| cannot_be_undone(it, preview.as_ref()));
 
     let commands = wrap_all(context, commands)?;
     context.writable()?;
@@ -140,7 +139,6 @@ pub(crate) async fn execute(
         scheduled: Scheduled::new(context, submitted.schedules),
         impact: show_impact.then(|| preview.map(|preview| ImpactReport::from(&preview.impact))),
         summary,
-        is_final,
     })))
 }
 

@@ -19,6 +19,7 @@ pub mod notices;
 pub mod overview;
 pub mod reviews;
 pub mod rights;
+pub mod risk;
 pub mod usage;
 pub mod what_can;
 pub mod whoami;

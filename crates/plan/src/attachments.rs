@@ -1,6 +1,7 @@
 //! The rules for attachments: which objects can have them, and what makes them valid.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use bailiwick_decide::authority::visibility::{Viewer, visible};
 use bailiwick_model::action_table::STAND_IN_PREFIX;
@@ -9,7 +10,7 @@ use bailiwick_model::credential::Principal;
 use bailiwick_model::exclusion::Exclusion;
 use bailiwick_model::group_sets::normalise;
 use bailiwick_model::ids::{ExclusionId, ModuleId, ObjectId, OrgCode};
-use bailiwick_model::name::abbreviate;
+use bailiwick_model::name::{abbreviate, fold};
 use bailiwick_model::not_found;
 use bailiwick_model::object::{
     Attachment, AttachmentEdit, AttachmentKind, AttachmentValue, Delta, Meta, Object,
@@ -264,6 +265,20 @@ fn attachment_warning(change: &Delta, removed: &BTreeSet<ObjectId>) -> Option<St
             _,
         ) => None,
     }
+}
+
+/// Like an external ID, an address names its user in requests, which the impact does not count.
+pub(super) fn warn_of_former_address(change: &Delta) -> Option<Arc<str>> {
+    let (Some(Object::User(old)), Some(Object::User(new))) = (&change.before, &change.after) else {
+        return None;
+    };
+    let [had, has] = [old, new].map(|user| user.more().email.as_deref().map(fold));
+
+    (had.is_some() && had != has).then(|| {
+        let id = &new.id;
+        format!("requests that name `user:{id}` by its previous email address will be denied")
+            .into()
+    })
 }
 
 /// An entity takes precedence over its stand-in, so creating or removing it switches the stand-in's

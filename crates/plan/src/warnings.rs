@@ -73,6 +73,7 @@ fn of_changes(before: &State, after: &State, changes: &[Delta], actor: &Actor) -
     all.extend(periods::warnings(written, after.clock));
     all.extend(applications::warn_of_no_access(after, changes));
     all.extend(applications::warn_of_ineffective_groups(after, changes));
+    all.extend(changes.iter().filter_map(super::attachments::warn_of_former_address));
     all.extend(issuers::warnings(changes));
     all.extend(followers::warnings(changes));
     all.extend(follower_keys::warn_of_retirement(changes));

@@ -21,6 +21,6 @@ pub use model::{
 };
 pub use plan::execute;
 pub use report::{
-    audit, compare, document, entitlements, explain, impact, lint, preview, selector, suggest,
-    usage, whoami,
+    audit, compare, document, entitlements, explain, impact, lint, preview, risk, selector,
+    suggest, usage, whoami,
 };

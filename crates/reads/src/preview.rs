@@ -127,6 +127,11 @@ pub(crate) fn to_reply(
     digest: String,
 ) -> (PreviewReply, Vec<Delta>) {
     let state = snapshot.whole_state();
+    // Only a preview with an impact has a digest.
+    let is_assessed = planned.rejected.is_none() && !digest.is_empty();
+    let risk =
+        is_assessed.then(|| planned.hazards.risk(&planned.impact, |id| visible(viewer, state, id)));
+
     planned.examples.append_to(&mut planned.impact.people);
     redact::impact(viewer, state, &mut planned.impact);
 
@@ -162,6 +167,7 @@ pub(crate) fn to_reply(
             .filter(|(id, _)| state.get(id).is_none() || visible(viewer, state, id))
             .collect(),
         warnings: planned.warnings.iter().map(ToString::to_string).collect(),
+        risk,
     };
 
     abridge::preview(&mut reply);

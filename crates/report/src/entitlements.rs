@@ -18,6 +18,7 @@ use bailiwick_model::state::{OrgState, State};
 
 use crate::cancel;
 pub use held::Held;
+pub(crate) use held::administers;
 
 mod extent;
 mod held;

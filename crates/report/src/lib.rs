@@ -29,6 +29,7 @@ pub mod projection;
 pub mod relations;
 pub mod reviews;
 pub mod rights;
+pub mod risk;
 mod rule_members;
 pub mod selector;
 pub mod sentence;

@@ -20,6 +20,7 @@ use bailiwick_plan::{Forecast, Plan, plan, plan_outcome};
 use crate::cancel;
 use crate::impact::{RelevantExamples, impact_with_notes};
 use crate::overview::schedules;
+use crate::risk::Hazards;
 
 /// The result of a preview.
 #[derive(Clone, Debug, Default)]
@@ -33,6 +34,8 @@ pub struct Preview {
     pub impact: Impact,
     /// The examples to add to those of the impact, once its digest is computed.
     pub examples: RelevantExamples,
+    /// What makes the change risky besides its impact. They are found together with the impact.
+    pub hazards: Hazards,
     /// The objects that the preview depends on, with the revisions that changed them last.
     pub reads: Vec<(ObjectId, Revision)>,
     /// Warnings for the actor about commands that wouldn't be rejected.
@@ -44,6 +47,7 @@ impl Preview {
     /// first, because a long list of warnings is truncated.
     pub fn add_impact(&mut self, before: &State, after: &State) {
         let (impact, notes) = impact_with_notes(before, after, &self.changes);
+        self.hazards.add(before, after, &self.changes, &notes.administrators);
         self.warnings.splice(..0, notes.warnings());
         self.impact = impact;
         self.examples = notes.examples;
@@ -146,6 +150,9 @@ pub fn preview(
         // A proposal or a schedule may reverse the earlier commands, which still take effect.
         if result.impact.is_none() && settled.revision != after.revision {
             result.add_visible_impact(rules.as_ref(), state, &settled);
+        } else if ![state.revision, after.revision].contains(&settled.revision) {
+            let (_, notes) = impact_with_notes(state, &settled, &result.changes);
+            result.hazards.add(state, &settled, &result.changes, &notes.administrators);
         }
     }
     result

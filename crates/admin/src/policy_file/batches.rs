@@ -3,7 +3,7 @@
 //! The policy between two batches is in force too. So the objects that users share come first, and
 //! all changes of one user stay in one batch. A new user then gets their final access at once. An
 //! existing user who is changed later has their old assignments under the new definitions for a
-//! while, and so has a store. [`warnings`] reports the access that this gives or takes.
+//! while, and so has a store. [`has_interim_access`] finds out whether that gives or takes access.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -38,18 +38,42 @@ pub(super) fn split(org: &OrgState, changes: Vec<Delta>) -> Result<Vec<Command>,
     cut(org, &in_stages(changes))
 }
 
-/// Warns if one of the batches from [`plan`](super::plan) gives or takes access, and a later one
-/// reverses that. The impact of the whole change does not show such access.
-pub(super) fn warnings(state: &State, commands: &[Command]) -> Vec<String> {
-    if commands.len() <= 1 || !has_transient_access(state, commands) {
-        return Vec::new();
+/// Whether one of the batches from [`plan`](super::plan) may give or take access that a later one
+/// reverses. The impact of the whole change does not show such access.
+pub fn has_interim_access(state: &State, commands: &[Command]) -> bool {
+    if commands.len() <= 1 {
+        return false;
     }
-    vec![format!(
-        "between the {} batches, users, applications, stores or tills may have access that \
-         neither the present policy nor the file gives, or lack access that both give: to choose \
-         the order, apply the file's sections separately",
-        commands.len()
-    )]
+
+    let mut batches: Vec<Vec<Delta>> = commands.iter().map(changes_of).collect();
+    for batch in &mut batches {
+        batch.retain(|change| can_be_interim(state, change));
+    }
+    batches.retain(|batch| !batch.is_empty());
+
+    // Each user changes in a single batch.
+    let all = batches.concat();
+    if batches.len() <= 1 || all.iter().all(|change| user_of(change).is_some()) {
+        return false;
+    }
+
+    let before = expanded(state, &all);
+    let mut current = before.clone();
+    let (mut gains, mut losses) = (0, 0);
+    let mut all_stored = Vec::new();
+    for batch in &batches {
+        let (next, stored) = applied(&current, batch);
+        let [gained, lost] = count_differences(&impact(&current, &next, &stored));
+        gains += gained;
+        losses += lost;
+        all_stored.extend(stored);
+        current = next;
+    }
+
+    // Access that changes and then changes back is an extra gain and an extra loss in the batches.
+    // A right that only grows or shrinks in two steps is just one of those.
+    let [gained, lost] = count_differences(&impact(&before, &current, &all_stored));
+    gains > 0 && losses > 0 && gains + losses > gained + lost
 }
 
 /// When a change is applied.
@@ -142,37 +166,9 @@ fn has_same_assignments(old: &User, new: &User) -> bool {
     old.user_type == new.user_type && old.active == new.active && *old.more() == more
 }
 
-/// Access that changes once counts once, both in its batch and in the whole change. So if the
-/// batches add up to more than the whole, some access changes and then changes back.
-fn has_transient_access(state: &State, commands: &[Command]) -> bool {
-    let mut batches: Vec<Vec<Delta>> = commands.iter().map(changes_of).collect();
-    for batch in &mut batches {
-        batch.retain(|change| can_be_transient(state, change));
-    }
-    batches.retain(|batch| !batch.is_empty());
-
-    // Each user changes in a single batch.
-    let all = batches.concat();
-    if batches.len() <= 1 || all.iter().all(|change| user_of(change).is_some()) {
-        return false;
-    }
-
-    let before = expanded(state, &all);
-    let mut current = before.clone();
-    let mut in_batches = 0;
-    let mut all_stored = Vec::new();
-    for batch in &batches {
-        let (next, stored) = applied(&current, batch);
-        in_batches += count_differences(&impact(&current, &next, &stored));
-        all_stored.extend(stored);
-        current = next;
-    }
-    in_batches > count_differences(&impact(&before, &current, &all_stored))
-}
-
 /// New users get their final access at once, and a profile gives none. Leaving them out spares the
 /// largest files most of the work.
-fn can_be_transient(state: &State, change: &Delta) -> bool {
+fn can_be_interim(state: &State, change: &Delta) -> bool {
     if let (Some(Object::User(old)), Some(Object::User(new))) = (&change.before, &change.after) {
         return !has_same_assignments(old, new);
     }
@@ -181,11 +177,17 @@ fn can_be_transient(state: &State, change: &Delta) -> bool {
     org.is_some_and(|org| org.users.contains_key(user))
 }
 
-/// The number of gains and losses of all subjects, plus the places that open or close.
-fn count_differences(impact: &Impact) -> u64 {
-    let people: u64 = impact.people.iter().map(|row| row.subjects * (row.gained + row.lost)).sum();
-    let places: u64 = impact.places.iter().map(|row| row.places).sum();
-    impact.gained + impact.lost + people + places
+/// The numbers of gains and of losses of all subjects, including the places that open or close.
+fn count_differences(impact: &Impact) -> [u64; 2] {
+    let (mut gains, mut losses) = (impact.gained, impact.lost);
+    for row in &impact.people {
+        gains += row.subjects * row.gained;
+        losses += row.subjects * row.lost;
+    }
+    for row in &impact.places {
+        *(if row.opens { &mut gains } else { &mut losses }) += row.places;
+    }
+    [gains, losses]
 }
 
 /// The changes in a batch.

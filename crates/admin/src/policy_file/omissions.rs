@@ -1,14 +1,52 @@
-//! Warns of what a policy file does, or fails to compare, by what it omits.
+//! What a policy file does, or fails to compare, by what it omits.
+
+use std::collections::BTreeSet;
 
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::OrgCode;
 use bailiwick_policy::impact::among;
-use bailiwick_policy::object::Grants;
+use bailiwick_policy::object::{AttachmentValue, Grants, Object};
 use bailiwick_policy::report::document::PolicyFile;
 use bailiwick_policy::state::{OrgState, State};
 
 use super::Source;
 use super::batches::changes_of;
+
+/// Names what the commands of a policy file or an OpenAPI document remove, if it is pruned. The file
+/// does not name these, and may only have lost some lines, so the caller must have them confirmed.
+pub fn pruned(commands: &[Command], prune: bool) -> Vec<String> {
+    let mut removed = Vec::new();
+    for change in commands.iter().filter(|_| prune).flat_map(changes_of) {
+        let [had, has] = [&change.before, &change.after]
+            .map(|side| side.as_ref().map(prunable_parts).unwrap_or_default());
+        removed.extend(had.difference(&has).cloned());
+    }
+
+    // The loss of a user is permanent, and a message has room for only a few names.
+    removed.sort_by_key(|name| !name.starts_with("user:"));
+    removed
+}
+
+/// The parts of an object that have an entry of their own in a section of a file.
+fn prunable_parts(object: &Object) -> BTreeSet<String> {
+    let Some(attachment) = object.attachment() else {
+        let is_entry = !matches!(object, Object::Settings(_) | Object::Override(_));
+        return BTreeSet::from_iter(is_entry.then(|| object.id().to_string()));
+    };
+
+    match &attachment.value {
+        AttachmentValue::ActionTable(_) => BTreeSet::from([object.id().to_string()]),
+        AttachmentValue::Exclusions(all) => {
+            all.keys().map(|id| format!("exclusion:{id}")).collect()
+        }
+        AttachmentValue::Modules(all) => all.keys().map(|id| format!("module:{id}")).collect(),
+        AttachmentValue::Limits(all) => {
+            let places = all.limits.iter().map(|limit| &limit.place);
+            places.map(|place| format!("the limit of {} at {place}", attachment.target)).collect()
+        }
+        _field_of_its_target => BTreeSet::new(),
+    }
+}
 
 /// Warns of the grants that a comparison with a file does not cover.
 pub fn uncompared(source: &Source, state: &State, org: &OrgCode, prune: bool) -> Vec<String> {
@@ -37,7 +75,7 @@ pub fn uncompared(source: &Source, state: &State, org: &OrgCode, prune: bool) ->
 }
 
 /// Warns of the placed memberships that a file ends. An older export lacks the later ones.
-pub(super) fn ended_loans(commands: &[Command]) -> Option<String> {
+pub fn ended_loans(commands: &[Command]) -> Option<String> {
     let mut ended = Vec::new();
     for change in commands.iter().flat_map(changes_of) {
         let sides = [&change.before, &change.after];

@@ -187,7 +187,7 @@ fn a_file_warns_of_the_loans_that_it_ends_and_of_those_that_it_does_not_compare(
     let backend = chain();
     let state = &backend.cluster().state;
     let ending = commands(state, "users: {kim: {groups-at: []}}", false);
-    assert!(warnings(state, &ending).concat().contains("`user:kim in cashiers at store:dover`"));
+    assert!(ended_loans(&ending).unwrap().contains("`user:kim in cashiers at store:dover`"));
 
     let source = load(b"users: {kim: {}}\nhours: {}", Budget::LOCAL).unwrap();
     assert!(uncompared(&source, state, &acme(), false).is_empty());

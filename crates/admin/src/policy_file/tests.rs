@@ -235,14 +235,14 @@ fn every_batch_leaves_users_with_their_external_ids() {
     assert_eq!(plan_text(&backend, &text, false), Ok(Vec::new()));
 }
 
-fn batches_warn(backend: &TestBackend, text: &str) -> bool {
+fn is_interim(backend: &TestBackend, text: &str) -> bool {
     let commands = plan_text(backend, text, false).unwrap();
     assert!(commands.len() > 1);
-    !warnings(&backend.cluster().state, &commands).is_empty()
+    has_interim_access(&backend.cluster().state, &commands)
 }
 
 #[test]
-fn a_file_warns_only_if_stores_have_other_access_between_its_batches() {
+fn only_access_of_stores_that_a_later_batch_reverses_is_interim() {
     let policy = |old: &str, new: &str, group: &str| {
         let store = |n| format!("  s{n}: {{name: S{n}, group: {group}}}\n");
         let stores: String = (0..1_100).map(store).collect();
@@ -261,9 +261,9 @@ stores:
     let backend = TestBackend::new();
     apply(&backend, &policy("Read", "Read", "old"));
 
-    assert!(batches_warn(&backend, &policy("Read+Write", "Read", "new")));
-    assert!(!batches_warn(&backend, &policy("Read+Write", "Read+Write", "new")));
-    assert!(!batches_warn(&backend, &policy("Read", "Read+Write", "new")));
+    assert!(is_interim(&backend, &policy("Read+Write", "Read", "new")));
+    assert!(!is_interim(&backend, &policy("Read+Write", "Read+Write", "new")));
+    assert!(!is_interim(&backend, &policy("Read", "Read+Write", "new")));
 }
 
 #[test]
@@ -273,8 +273,8 @@ fn users_do_not_get_the_new_scopes_of_a_group_that_they_leave_unannounced() {
     let widened = desk("order.order_manage");
 
     let all_leave = widened.clone() + &staff(1_100, "[]");
-    assert!(batches_warn(&backend, &all_leave));
-    assert!(!batches_warn(&backend, &staff(1_100, "[]")));
+    assert!(is_interim(&backend, &all_leave));
+    assert!(!is_interim(&backend, &staff(1_100, "[]")));
 
     // The one who leaves sorts after a thousand who are only renamed.
     let renamed: String = (0..1_100)

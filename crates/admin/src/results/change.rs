@@ -7,6 +7,7 @@ use bailiwick_policy::ids::{EndpointId, OrgCode, ResourceId, StoreCode};
 use bailiwick_policy::impact::{Impact, ImpactRow, PeopleRow, PlacesRow};
 use bailiwick_policy::model::local_limits::written_changes;
 use bailiwick_policy::object::Delta;
+use bailiwick_policy::risk::{Category, Hazard, HazardKind, Risk, RiskLevel};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -55,6 +56,54 @@ impl ChangeRecord {
 
         let total = total.saturating_sub((stored.len() - written.len()) as u64);
         (written.iter().cloned().map(Self::from).collect(), total)
+    }
+}
+
+/// How risky the final effect of a change is.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub struct RiskReport {
+    /// `low`, `sensitive` if there is a hazard, `loss` if somebody loses access, or `severe` if many
+    /// do or the change is irreversible.
+    #[schemars(with = "String")]
+    pub level: RiskLevel,
+    /// Whether the access of several stores, subjects or places changes.
+    pub wide: bool,
+    pub hazards: Vec<HazardRecord>,
+}
+
+impl From<&Risk> for RiskReport {
+    fn from(risk: &Risk) -> Self {
+        let hazards = risk.hazards.iter().map(Into::into).collect();
+        Self { level: risk.level, wide: risk.is_wide, hazards }
+    }
+}
+
+/// A consequence of a change that matters however few objects it concerns.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub struct HazardRecord {
+    /// `irreversible`, `administration`, `sign_in`, `identity` or `safeguard`.
+    #[schemars(with = "String")]
+    pub category: Category,
+    /// Such as `owner` or `revocation`. Later versions may add kinds.
+    #[schemars(with = "String")]
+    pub kind: HazardKind,
+    /// The number of objects that it concerns.
+    pub count: u64,
+    /// Up to 20 of those that the caller may see.
+    pub examples: Vec<Arc<str>>,
+    /// The hazard in words.
+    pub message: String,
+}
+
+impl From<&Hazard> for HazardRecord {
+    fn from(hazard: &Hazard) -> Self {
+        Self {
+            category: hazard.kind.category(),
+            kind: hazard.kind,
+            count: hazard.count,
+            examples: hazard.examples.clone(),
+            message: hazard.to_string(),
+        }
     }
 }
 

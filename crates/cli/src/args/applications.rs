@@ -122,8 +122,8 @@ pub enum ApplicationVerb {
     Remove {
         /// Application ID
         id: String,
-        /// Also remove all of the application's assignments
-        #[arg(long)]
+        /// Ignored, as in `user remove`
+        #[arg(long, hide = true)]
         force: bool,
     },
     /// Manage an application's roles

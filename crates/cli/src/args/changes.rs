@@ -74,12 +74,16 @@ pub struct Apply {
     /// Policy file in the format of `export org`, or `-` for standard input
     pub file: PathBuf,
     /// Remove objects that are missing from a section of the file; sections that the file omits are
-    /// left unchanged
+    /// left unchanged. A script confirms the removals with --yes or --expect
     #[arg(long)]
     pub prune: bool,
     /// Accept the export of another organisation; this one keeps its name and its owners
     #[arg(long)]
     pub from_other_org: bool,
+    /// Apply a change of several batches even if someone has access between them that neither the
+    /// present policy nor the file gives, or lacks access that both give
+    #[arg(long)]
+    pub allow_interim_access: bool,
     /// Apply only if the change and its impact still match this `digest` from
     /// `policy apply --json --dry-run`
     #[arg(long, value_name = "DIGEST")]

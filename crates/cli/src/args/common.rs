@@ -68,7 +68,7 @@ pub struct Common {
     /// Idempotency key for a change: retries with the same ID are applied only once
     #[arg(long, global = true, value_name = "ULID")]
     pub request_id: Option<RequestId>,
-    /// Skip confirmation prompts for wide-reaching changes, membership changes and upgrades
+    /// Confirm wide-reaching, risky and irreversible changes without a prompt
     #[arg(long, global = true)]
     pub yes: bool,
     /// Reason for the change, recorded in the audit log

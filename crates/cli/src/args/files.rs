@@ -165,7 +165,8 @@ pub struct OpenApiFlags {
     /// need some
     #[arg(long, conflicts_with = "resume")]
     pub open_anonymous: bool,
-    /// OpenAPI: remove the endpoints of this API that the document no longer has
+    /// OpenAPI: remove the endpoints of this API that the document no longer has; a script also needs
+    /// --yes
     #[arg(long, conflicts_with = "resume")]
     pub prune: bool,
 }

@@ -159,8 +159,8 @@ pub enum UserVerb {
     Remove {
         /// User, by ID, external ID or email address
         id: String,
-        /// Has no effect on a user, whose assignments are always removed
-        #[arg(long)]
+        /// Ignored rather than refused, so that no offboarding script fails over it
+        #[arg(long, hide = true)]
         force: bool,
     },
     /// Erase a suspended or removed user's personal data from the state, the audit log and later

@@ -2,7 +2,7 @@
 //!
 //! The batches depend on each other, so a node cannot preview them one by one. But the command line
 //! has read the whole policy, and a file's changes are the resulting objects, so it computes the
-//! impact itself.
+//! impact and the risk itself, as a node would.
 
 use bailiwick_admin::backend::Writer;
 use bailiwick_admin::policy_file;
@@ -52,6 +52,7 @@ pub(super) async fn preview(
         digest: preview_digest(state, commands, &preview),
         changes: preview.changes.iter().take(CHANGES_LISTED).cloned().collect(),
         changes_total: preview.changes.len() as u64,
+        risk: Some(preview.hazards.risk(&preview.impact, |_| true)),
         impact: preview.impact,
         warnings,
         ..PreviewReply::default()

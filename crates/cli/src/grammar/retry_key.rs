@@ -101,7 +101,8 @@ pub(crate) fn retry_key(
             let arguments = record!("ImportSets", "file": file, "layout": layout);
             ("Catalogue", arguments, Some(file_digest(file)?))
         }
-        Subcommand::Policy(PolicyVerb::Apply(Apply { file, prune, from_other_org, expect })) => {
+        Subcommand::Policy(PolicyVerb::Apply(args)) => {
+            let Apply { file, prune, from_other_org, expect, allow_interim_access: _ } = args;
             let arguments = if *from_other_org {
                 record!("Apply",
                     "file": file, "prune": prune, "expect": expect, "from_other_org": from_other_org)

@@ -163,7 +163,7 @@ async fn evaluate(api: &dyn Api, request: &Request) -> Result<Answer, CliError> 
             }
             if let Import { resume: Some(_), .. } = args {
                 out.line("resuming keeps the applied batches and sends the remaining ones")?;
-                (Exit::Done, Some(Tried { takes_access: true, ..Tried::default() }))
+                (Exit::Done, Some(Tried::default()))
             } else {
                 let (result, tried) = import::import(&context, args, true, &mut out).await?;
                 (render(&result)?, Some(tried))

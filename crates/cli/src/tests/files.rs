@@ -191,7 +191,7 @@ fn a_name_passes_to_another_object_in_one_command_with_the_removal() {
     )
     .expect("written");
     let sent = fake.ids().len();
-    let seen = bailiwick(&fake, &format!("--org acme policy apply {file} --prune"));
+    let seen = bailiwick(&fake, &format!("--org acme policy apply {file} --prune --yes"));
     assert_eq!((seen.exit, fake.ids().len() - sent), (Exit::Done, 2), "{}", seen.stderr);
     assert!(document(&fake).access_groups.keys().map(|id| id.as_str()).eq(["lobby"]));
     // A till that has moved may come back.

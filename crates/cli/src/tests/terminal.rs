@@ -82,7 +82,7 @@ fn a_confirmation_says_if_an_undo_cannot_restore_the_access() {
                 Ok("no".into())
             });
         assert!(seen.stderr.contains("Type `yes`"), "{}", seen.stderr);
-        assert_eq!(seen.stderr.contains("an undo cannot restore"), is_warned, "{}", seen.stderr);
+        assert_eq!(seen.stderr.contains("cannot be undone"), is_warned, "{}", seen.stderr);
     }
 }
 
@@ -364,21 +364,16 @@ fn the_lint_gathers_findings_of_one_kind() {
 }
 
 #[test]
-fn the_revocation_of_a_follower_warns_beforehand_without_a_prompt() {
+fn the_revocation_of_a_follower_warns_before_the_prompt() {
     let fake = Fake::acme();
     done(&fake, "follower create pc --place org");
-    let warning = "this revokes follower `pc`";
 
-    let tried = done(&fake, "credential revoke pc --dry-run").stderr;
-    assert!(tried.contains(warning) && tried.contains("an undo cannot restore"), "{tried}");
-
-    let revoked = bailiwick_typing(&fake, "credential revoke pc --json", || panic!("a prompt"));
-    assert!(revoked.stderr.contains(warning), "{}", revoked.stderr);
-    assert!(revoked.json()["warnings"].to_string().contains(warning), "{}", revoked.stdout);
+    let shown = asked(&fake, "credential revoke pc");
+    assert!(shown.contains("this revokes follower `pc`"), "{shown}");
 }
 
 #[test]
-fn another_warning_does_not_stop_a_script_that_inherits_a_terminal() {
+fn a_warning_does_not_stop_a_script_that_inherits_a_terminal() {
     let fake = Fake::acme();
     let line = "store hours set org --date 2001-12-24 --open 08:00-12:00";
 
@@ -386,12 +381,129 @@ fn another_warning_does_not_stop_a_script_that_inherits_a_terminal() {
     assert!(seen.exit == Exit::Done && seen.stderr.contains("warning: "), "{}", seen.stderr);
 }
 
-#[test]
-fn the_result_of_an_irreversible_change_says_so() {
-    let fake = Fake::acme();
-    let says_so = |line: &str| done(&fake, line).stderr.contains("cannot be undone");
+/// Returns the output of a command that a terminal asks about, after checking that the answer
+/// decides and that a script is not asked.
+#[track_caller]
+fn asked(fake: &Fake, line: &str) -> String {
+    let revision = fake.revision();
+    let no = bailiwick_typing(fake, line, || Ok("no\n".to_owned()));
+    assert_eq!((no.exit, fake.revision()), (Exit::Failed, revision), "{line}: {}", no.stderr);
+    assert!(no.stderr.contains("Type `yes`"), "{line}: {}", no.stderr);
 
-    assert!(!says_so("user create kit --place org"));
-    assert!(!says_so("user suspend kit"));
-    assert!(says_so("user remove kit"));
+    done(fake, line);
+    no.stderr
+}
+
+#[test]
+fn a_terminal_asks_before_anything_irreversible() {
+    let fake = Fake::acme();
+    for line in [
+        "user create kit --place org",
+        "user create bo --place org",
+        "credential create user bo-key --user bo",
+        "application register erp --no-roles --key-id first",
+        "review create q4 --place org --name Q4",
+        "review close q4",
+    ] {
+        done(&fake, line);
+    }
+
+    for (line, told) in [
+        ("user remove kit", "user:kit is removed, and cannot be restored"),
+        ("credential revoke bo-key", "credential:bo-key stops working at once"),
+        ("application rotate-key erp", "credential:first stops working at once"),
+        ("application remove erp", "application:erp is removed"),
+        ("review remove q4", "review:q4 is deleted"),
+    ] {
+        let shown = asked(&fake, line);
+        assert!(shown.contains(told) && shown.contains("cannot be undone"), "{line}: {shown}");
+    }
+}
+
+#[test]
+fn a_terminal_asks_before_a_hazard_but_not_before_issuing_a_secret() {
+    let fake = Fake::acme();
+    done(&fake, "user create kit --place org --email kit@acme.example");
+
+    let appointed = asked(&fake, "user edit kit --type admin");
+    assert!(appointed.contains("risk:\n  user:kit becomes an admin"), "{appointed}");
+    let renamed = asked(&fake, "user edit kit --email eve@acme.example");
+    assert!(!renamed.contains("no change in access"), "{renamed}");
+
+    let invited = bailiwick_typing(&fake, "user invite kit", || panic!("nobody is asked"));
+    assert_eq!(invited.exit, Exit::Done, "{}", invited.stderr);
+}
+
+#[test]
+fn the_risk_covers_changes_that_a_preview_does_not_list() {
+    let fake = Fake::acme();
+    let hire = |n| format!("  hire{n}: {{name: Hire, type: standard, places: [org]}}\n");
+    let hires: String = (0..210).map(hire).collect();
+    let text = format!("users:\n{hires}  zed: {{name: Zed, type: admin, places: [org]}}\n");
+    let line = format!("policy apply {} --dry-run --json", super::file(&fake, "hires.yaml", &text));
+
+    let preview = done(&fake, &line).json();
+    assert!(!preview["changes"].to_string().contains("zed"));
+    let hazard = serde_json::json!({
+        "category": "administration", "kind": "admin", "count": 1, "examples": ["user:zed"],
+        "message": "user:zed becomes an admin",
+    });
+    assert_eq!(preview["risk"]["hazards"], Value::Array(vec![hazard]));
+}
+
+#[test]
+fn pruning_is_confirmed_by_a_prompt_or_yes_or_a_digest() {
+    let fake = Fake::acme();
+    done(&fake, "user create kit --place org");
+    let prune = |text| format!("policy apply {} --prune", super::file(&fake, "part.yaml", text));
+
+    let revision = fake.revision();
+    for flags in ["", " --when 1h"] {
+        let script = bailiwick(&fake, &format!("{}{flags}", prune("users: {ada: {}}")));
+        assert_eq!((script.exit, fake.revision()), (Exit::Usage, revision), "{}", script.stderr);
+        assert!(script.stderr.contains("would remove user:kit"), "{}", script.stderr);
+    }
+    done(&fake, &prune("users: {ada: {}, kit: {name: Kit}}"));
+    done(&fake, &format!("{} --yes", prune("users: {ada: {}}")));
+
+    // Nobody loses access with an unused group, but the file may still have lost it by accident.
+    done(&fake, "user-group create Spare");
+    let line = prune("user-groups: {}");
+    let declined = bailiwick_typing(&fake, &line, || Ok("no\n".to_owned()));
+    assert!(declined.stderr.contains("--prune removes user-group:spare"), "{}", declined.stderr);
+    let digest = done(&fake, &format!("{line} --dry-run --json")).field("digest");
+    done(&fake, &format!("{line} --expect {digest}"));
+}
+
+#[test]
+fn a_file_with_interim_access_is_applied_in_parts_or_by_consent() {
+    let group = |id: &str, levels: &str| {
+        format!(
+            "access-groups:\n  {id}: {{name: {id}, grants: {{Customer: {{data: {levels}}}}}}}\n"
+        )
+    };
+    let stores = |group: &str| {
+        let store = |n| format!("  s{n}: {{name: S{n}, group: {group}}}\n");
+        format!("stores:\n{}", (0..1_100).map(store).collect::<String>())
+    };
+    let apply = |fake: &Fake, text: &str, flags: &str| {
+        bailiwick(fake, &format!("policy apply {} {flags}", super::file(fake, "p.yaml", text)))
+    };
+
+    let fake = Fake::acme();
+    for text in [group("old", "Read"), group("new", "Read"), stores("old")] {
+        assert_eq!(apply(&fake, &text, "").exit, Exit::Done);
+    }
+    let revision = fake.revision();
+    let whole = group("old", "Read+Write") + &stores("new");
+    for flags in ["--yes", "--dry-run"] {
+        let seen = apply(&fake, &whole, flags);
+        assert_eq!((seen.exit, fake.revision()), (Exit::Failed, revision));
+        assert!(seen.stderr.contains("--allow-interim-access"), "{}", seen.stderr);
+    }
+
+    assert_eq!(apply(&fake, &whole, "--allow-interim-access --dry-run").exit, Exit::Done);
+    for part in [stores("new"), group("old", "Read+Write")] {
+        assert_eq!(apply(&fake, &part, "").exit, Exit::Done);
+    }
 }

@@ -1,22 +1,21 @@
-//! Shows a change's impact before it is made, and asks for confirmation if it affects many.
+//! Shows a change's risk and impact before it is made, and asks for confirmation if it needs one.
+//!
+//! A terminal asks if the node finds the change wide or hazardous. A script has named what it wants
+//! and is not asked, but it needs `--yes` to remove what a file merely omits.
 
 use bailiwick_admin::submit::{SubmitError, TOO_LARGE, can_be_previewed, digest_conflict};
 use bailiwick_policy::command::Command;
-use bailiwick_policy::follower::REVOKES_FOLLOWER;
-use bailiwick_policy::impact::{Impact, counted};
+use bailiwick_policy::impact::{among, counted};
 use bailiwick_policy::limits::EXAMPLES_MAX;
+use bailiwick_policy::risk::Risk;
 use bailiwick_rpc::api::PreviewReply;
 use bailiwick_rpc::call::WhoAmIRequest;
 
 use crate::context::{Context, ReadLine};
 use crate::exit::CliError;
-use crate::output::irreversible::{IRREVERSIBLE, is_irreversible};
 use crate::output::out::Out;
 use crate::output::show;
 use crate::write::{self, WriteOptions};
-
-/// How many stores, subjects or places a change may affect without confirmation.
-const AFFECTED_UNCONFIRMED_MAX: u64 = 1;
 
 /// Maximum number of lines before a prompt, so that the first is still on the screen.
 const LINES_MAX: usize = 24;
@@ -31,7 +30,7 @@ pub(crate) async fn before(
     options: WriteOptions<'_>,
     out: &mut Out<'_>,
 ) -> Result<Option<PreviewReply>, CliError> {
-    let WriteOptions { show_impact, expect, warnings, .. } = options;
+    let WriteOptions { show_impact, expect, .. } = options;
     if !show_impact && expect.is_none() && !is_interactive(context) {
         return Ok(None);
     }
@@ -39,17 +38,33 @@ pub(crate) async fn before(
         if expect.is_some() {
             return Err(SubmitError::TooLargeToPreview.into());
         }
-        if is_interactive(context) {
-            note_warnings(warnings, out)?;
-        }
-        without_preview(context, commands, out).await?;
+        without_preview(context, commands, options, out).await?;
         return Ok(None);
     }
 
     let mut reply = write::ask_preview(context, commands, false, context.newest().await).await?;
     complete(&mut reply, options);
-    review(context, commands, &reply, show_impact, out).await?;
+    review(context, commands, &reply, options, out).await?;
     Ok(Some(reply))
+}
+
+/// Like [`before`], for a command whose very purpose is a new secret. Only what it destroys is
+/// confirmed, such as the old keys of a rotation.
+pub(crate) async fn before_secret(
+    context: &Context<'_>,
+    command: &Command,
+    out: &mut Out<'_>,
+) -> Result<(), CliError> {
+    if !is_interactive(context) || !out.bars {
+        return Ok(());
+    }
+
+    let commands = std::slice::from_ref(command);
+    let reply = write::ask_preview(context, commands, false, context.newest().await).await?;
+    if reply.risk.as_ref().is_none_or(Risk::is_irreversible) {
+        show_and_ask(context, commands, &reply, WriteOptions::default(), out).await?;
+    }
+    Ok(())
 }
 
 /// Like [`before`], with a preview that no node can repeat. The caller must submit the commands on
@@ -62,7 +77,7 @@ pub(crate) async fn with_local_preview(
     out: &mut Out<'_>,
 ) -> Result<PreviewReply, CliError> {
     complete(&mut reply, options);
-    show_and_ask(context, commands, &reply, true, out).await?;
+    show_and_ask(context, commands, &reply, options, out).await?;
     Ok(reply)
 }
 
@@ -80,14 +95,16 @@ pub(crate) async fn review(
     context: &Context<'_>,
     commands: &[Command],
     reply: &PreviewReply,
-    show_impact: bool,
+    options: WriteOptions<'_>,
     out: &mut Out<'_>,
 ) -> Result<(), CliError> {
-    if !show_and_ask(context, commands, reply, show_impact, out).await? {
+    if !show_and_ask(context, commands, reply, options, out).await? {
         return Ok(());
     }
+
+    // A digest does not cover the risk, because releases that lack it must agree on digests.
     let now = write::ask_preview(context, commands, false, context.newest().await).await?;
-    if now.digest == reply.digest {
+    if now.digest == reply.digest && now.risk == reply.risk {
         return Ok(());
     }
     Err(CliError::Local(
@@ -102,38 +119,75 @@ async fn show_and_ask(
     context: &Context<'_>,
     commands: &[Command],
     reply: &PreviewReply,
-    show_impact: bool,
+    options: WriteOptions<'_>,
     out: &mut Out<'_>,
 ) -> Result<bool, CliError> {
     if reply.rejected.is_some() {
         return Ok(false);
     }
+    check_pruning(context, options)?;
 
-    let must_confirm = is_interactive(context) && affects_many(&reply.impact);
-    if must_confirm || (show_impact && !out.json) {
-        let lines = write::impact_lines(reply);
-        lines.iter().take(LINES_MAX).try_for_each(|line| out.note(line))?;
-        let more = lines.len().saturating_sub(LINES_MAX);
-        if more > 0 {
-            out.note(&format!(
-                "  and {}: use --dry-run to see the full impact",
-                counted(more as u64, "more line")
-            ))?;
-        }
+    let is_prompt_seen = out.bars;
+    let must_confirm = is_interactive(context)
+        && (!options.pruned.is_empty() || is_asked_for(reply.risk.as_ref(), is_prompt_seen));
+    if must_confirm || (options.show_impact && !out.json) {
+        note_impact(reply, out)?;
     }
     if !must_confirm {
-        // Scripts inherit terminals, so this must not become a prompt.
-        let ends_follower = reply.warnings.iter().find(|it| it.starts_with(REVOKES_FOLLOWER));
-        ends_follower.iter().try_for_each(|warning| out.note(&format!("warning: {warning}")))?;
         return Ok(false);
     }
 
     note_warnings(&reply.warnings, out)?;
-    if commands.iter().any(|command| is_irreversible(command, reply)) {
-        out.note(IRREVERSIBLE)?;
-    }
-    ask(context, commands, &show::total(&reply.impact), out).await?;
+    note_pruned(options.pruned, out)?;
+    let summary = match &reply.risk {
+        Some(risk) if risk.is_irreversible() => "this change cannot be undone".to_owned(),
+        Some(risk) if risk.hazards.is_empty() => show::total(&reply.impact),
+        Some(_) | None => "check the risk above".to_owned(),
+    };
+    ask(context, commands, &summary, out).await?;
     Ok(true)
+}
+
+/// Whether a terminal asks before a change of this risk. A script that only logs its errors, such
+/// as one that offboards a user, sees no prompt and is not stopped by a hazard that it has named.
+fn is_asked_for(risk: Option<&Risk>, is_prompt_seen: bool) -> bool {
+    risk.is_none_or(|risk| risk.is_wide || (is_prompt_seen && !risk.hazards.is_empty()))
+}
+
+/// Refuses the removals of `--prune` unless somebody confirms them, has reviewed their digest, or
+/// will approve them. A file that has lost its last lines can still be valid.
+fn check_pruning(context: &Context<'_>, options: WriteOptions<'_>) -> Result<(), CliError> {
+    let WriteOptions { pruned, expect, .. } = options;
+    let is_reviewed = is_interactive(context) || expect.is_some() || context.proposing.is_some();
+    if pruned.is_empty() || context.common.yes || is_reviewed {
+        return Ok(());
+    }
+
+    Err(CliError::Usage(format!(
+        "--prune would remove {}, and no terminal is available to confirm that: check that the \
+         file is complete and pass --yes, or preview the change with --dry-run",
+        among(pruned, pruned.len() as u64)
+    )))
+}
+
+fn note_impact(reply: &PreviewReply, out: &mut Out<'_>) -> Result<(), CliError> {
+    let lines = write::impact_lines(reply);
+    lines.iter().take(LINES_MAX).try_for_each(|line| out.note(line))?;
+
+    match lines.len().saturating_sub(LINES_MAX) as u64 {
+        0 => Ok(()),
+        more => out.note(&format!(
+            "  and {}: use --dry-run to see the full impact",
+            counted(more, "more line")
+        )),
+    }
+}
+
+fn note_pruned(pruned: &[String], out: &mut Out<'_>) -> Result<(), CliError> {
+    if pruned.is_empty() {
+        return Ok(());
+    }
+    out.note(&format!("--prune removes {}", among(pruned, pruned.len() as u64)))
 }
 
 pub(crate) fn note_warnings(warnings: &[String], out: &mut Out<'_>) -> Result<(), CliError> {
@@ -145,14 +199,21 @@ pub(crate) fn note_warnings(warnings: &[String], out: &mut Out<'_>) -> Result<()
 pub(crate) async fn without_preview(
     context: &Context<'_>,
     commands: &[Command],
+    options: WriteOptions<'_>,
     out: &mut Out<'_>,
 ) -> Result<(), CliError> {
+    check_pruning(context, options)?;
+    if is_interactive(context) {
+        note_warnings(options.warnings, out)?;
+        note_pruned(options.pruned, out)?;
+    }
+
     out.note(TOO_LARGE)?;
     ask(context, commands, "cannot determine who would lose access", out).await
 }
 
 /// Prompts for confirmation, naming the organisation and the cluster. A script continues unasked.
-pub(crate) async fn ask(
+async fn ask(
     context: &Context<'_>,
     commands: &[Command],
     warning: &str,
@@ -226,18 +287,23 @@ fn prompt_reader(context: &Context<'_>) -> Option<ReadLine> {
     context.terminal.filter(|_| !context.common.yes && context.proposing.is_none())
 }
 
-/// Whether an impact needs confirmation. Gains count as well as losses: granting too much is as
-/// serious a mistake as granting too little.
-fn affects_many(impact: &Impact) -> bool {
-    let stores: u64 =
-        impact.rows.iter().map(|row| if row.stores > 0 { row.stores } else { row.tills }).sum();
-    stores.max(people(impact)).max(places(impact)) > AFFECTED_UNCONFIRMED_MAX
-}
+#[cfg(test)]
+mod tests {
+    use bailiwick_policy::risk::{Hazard, HazardKind, RiskLevel};
 
-fn people(impact: &Impact) -> u64 {
-    impact.people.iter().map(|row| row.subjects).sum()
-}
+    use super::*;
 
-fn places(impact: &Impact) -> u64 {
-    impact.places.iter().map(|row| row.places).sum()
+    #[test]
+    fn an_unassessed_change_is_asked_for_and_a_hazard_only_where_the_prompt_is_seen() {
+        let low = Risk { level: RiskLevel::Low, is_wide: false, hazards: Vec::new() };
+        let wide = Risk { is_wide: true, ..low.clone() };
+        let removal = Hazard { kind: HazardKind::Removal, count: 1, examples: Vec::new() };
+        let hazardous = Risk { hazards: vec![removal], ..low.clone() };
+
+        let asked = |risk| [true, false].map(|is_seen| is_asked_for(risk, is_seen));
+        assert_eq!(asked(Some(&low)), [false, false]);
+        assert_eq!(asked(Some(&hazardous)), [true, false]);
+        assert_eq!(asked(Some(&wide)), [true, true]);
+        assert_eq!(asked(None), [true, true]);
+    }
 }

@@ -127,9 +127,6 @@ pub struct WriteResult {
     pub impact: Option<Option<ImpactReport>>,
     #[serde(skip)]
     pub summary: Summary,
-    /// Whether an undo cannot restore what the change takes away.
-    #[serde(skip)]
-    pub is_final: bool,
 }
 
 /// What a change does, in words.
@@ -206,7 +203,6 @@ impl WriteResult {
             progress: None,
             impact: None,
             summary: Summary::default(),
-            is_final: false,
         }
     }
 }
@@ -225,9 +221,6 @@ impl Render for WriteResult {
 
                 text.lines(lines);
                 note_warnings(text, warnings);
-                if *changed && self.is_final {
-                    text.note("this change cannot be undone");
-                }
             }
             SubmitOutcome::Rejected(body) => text.note(rejection(body)),
             SubmitOutcome::Unknown(message) => text.note(format!(

@@ -1,15 +1,14 @@
 //! The result of a preview, and its text form.
 
-use bailiwick_admin::results::change::{ChangeRecord, ImpactReport};
+use bailiwick_admin::results::change::{ChangeRecord, ImpactReport, RiskReport};
 use bailiwick_policy::ids::Revision;
 use bailiwick_policy::impact::counted;
-use bailiwick_policy::object::{Delta, Object};
+use bailiwick_policy::risk::NOT_ASSESSED;
 use bailiwick_rpc::api::PreviewReply;
 use serde::{Serialize, Serializer};
 
 use super::rejection::{RejectionJson, rejection};
 use crate::exit::Exit;
-use crate::output::irreversible::ends_sign_in;
 use crate::output::render::{Render, Text};
 use crate::output::show;
 use crate::write::widening::note_warnings;
@@ -29,6 +28,7 @@ struct PreviewJson<'a> {
     changes: Vec<ChangeRecord>,
     changes_total: u64,
     impact: ImpactReport,
+    risk: Option<RiskReport>,
     digest: &'a str,
     warnings: &'a [String],
 }
@@ -55,6 +55,7 @@ impl Serialize for PreviewResult {
             changes: reply.changes.iter().map(ChangeRecord::from).collect(),
             changes_total: reply.changes_total,
             impact: ImpactReport::from(&reply.impact),
+            risk: reply.risk.as_ref().map(Into::into),
             digest: &reply.digest,
             warnings: &reply.warnings,
         };
@@ -108,27 +109,24 @@ impl Render for PreviewResult {
     }
 }
 
-/// Formats the impact of a preview as text. The warning comes first, because a prompt cuts the end.
+/// Formats the risk and the impact of a preview as text. The risk comes first, because a prompt cuts
+/// the end.
 pub fn impact_lines(reply: &PreviewReply) -> Vec<String> {
-    let mut lines = Vec::new();
-    if reply.changes.iter().any(removes_user) {
-        let warning = "warning: a removed user cannot be restored, and their ID cannot be reused";
-        lines.push(warning.to_owned());
-    }
-    lines.push("impact:".to_owned());
+    let risk = match &reply.risk {
+        Some(risk) => risk.hazards.iter().map(ToString::to_string).collect(),
+        None => vec![NOT_ASSESSED.to_owned()],
+    };
 
+    // "No change in access" would mislead where a key is revoked or an address changes.
     let mut impact = show::highlights(reply);
-    let revoked = reply.changes.iter().filter(|change| ends_sign_in(change)).count() as u64;
-    if revoked > 0 {
-        impact.push(format!("{} can no longer be used", counted(revoked, "credential")));
-    }
-    if revoked == 0 || !reply.impact.is_none() {
+    if risk.is_empty() || !reply.impact.is_none() {
         impact.extend(show::impact::lines(&reply.impact));
     }
-    lines.extend(impact.iter().map(|line| format!("  {line}")));
-    lines
-}
 
-fn removes_user(change: &Delta) -> bool {
-    matches!((&change.before, &change.after), (Some(Object::User(_)), None))
+    let mut lines = Vec::new();
+    for (heading, section) in [("risk:", risk), ("impact:", impact)] {
+        lines.extend((!section.is_empty()).then(|| heading.to_owned()));
+        lines.extend(section.iter().map(|line| format!("  {line}")));
+    }
+    lines
 }

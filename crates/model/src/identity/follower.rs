@@ -16,9 +16,6 @@ use crate::state::{OrgState, State};
 
 const OFFLINE_SECONDS_DEFAULT: u64 = 72 * 60 * 60;
 
-/// The start of the warning that a revocation ends a whole follower. Warnings have no codes.
-pub const REVOKES_FOLLOWER: &str = "this revokes follower";
-
 /// The settings of a follower, which are attached to its credential. The JSON form is stored.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use bailiwick_model::follower::{FollowerKey, REVOKES_FOLLOWER};
+use bailiwick_model::follower::FollowerKey;
 use bailiwick_model::ids::{CredentialId, ObjectId};
 use bailiwick_model::object::{AttachmentKind, AttachmentValue, Credential, Delta, Object};
 use bailiwick_model::outcome::Rejection;
@@ -68,7 +68,7 @@ pub(crate) fn complete_revocation(draft: &mut Draft<'_>, revoked: &Credential) {
     }
 
     draft.warn(format!(
-        "{REVOKES_FOLLOWER} `{id}` with all its keys, so its server deletes its copy and stops \
+        "this revokes follower `{id}` with all its keys, so its server deletes its copy and stops \
          deciding: to replace only a key, rotate it instead"
     ));
     let added = org.attachments.added_keys(id);

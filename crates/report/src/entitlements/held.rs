@@ -97,7 +97,8 @@ impl Held<'_> {
     }
 }
 
-fn administers(what: &What) -> bool {
+/// Whether a right is about administering the policy. An owner's right to everything is not listed.
+pub(crate) fn administers(what: &What) -> bool {
     match what {
         What::Permission(permission) => permission.module.as_str().starts_with(ADMINISTRATION),
         What::StandardUsers | What::Node(_) => what.manages_users(),

@@ -7,7 +7,7 @@ use bailiwick_decide::evaluate::MatchedEndpoint;
 use bailiwick_model::ids::{EndpointId, ObjectId, Tick};
 use bailiwick_model::object::User;
 use bailiwick_model::place::{Bounds, Place};
-use bailiwick_model::report::entitlements::Entitlement;
+use bailiwick_model::report::entitlements::{Entitlement, What};
 use bailiwick_model::request::Subject;
 use bailiwick_model::state::{OrgState, State};
 
@@ -18,7 +18,7 @@ use super::covering::ByPlace;
 use super::own_lists::{self, Lists};
 use super::ways::Holder;
 use crate::cancel;
-use crate::entitlements::Held;
+use crate::entitlements::{Held, administers};
 
 /// What a subject loses and gains. The order of the fields decides the order in which rows are
 /// hashed, and so the digest.
@@ -26,6 +26,18 @@ use crate::entitlements::Held;
 pub struct Difference {
     pub lost: BTreeSet<Entitlement>,
     pub gained: BTreeSet<Entitlement>,
+}
+
+impl Difference {
+    /// Whether an administrative right is gained. What remains of a narrowed one does not count.
+    pub fn gains_administration(&self, org_before: &OrgState) -> bool {
+        let losses = LazyCell::new(|| ByPlace::new(org_before, &self.lost));
+        let mut gained = self.gained.iter();
+        gained.any(|right| {
+            (right.what == What::Everything || administers(&right.what))
+                && losses.covering(right).is_empty()
+        })
+    }
 }
 
 /// How a change affects one subject.

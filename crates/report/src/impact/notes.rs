@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use bailiwick_model::ids::ObjectId;
 use bailiwick_model::report::wording::among;
 
 use super::RelevantExamples;
@@ -27,6 +28,8 @@ pub(crate) struct Notes {
     pub narrowed_lists: BTreeSet<String>,
     /// The zones and concepts that permits replace with their open stores.
     pub expanded_places: BTreeSet<String>,
+    /// The users who gain an administrative right, now or later.
+    pub administrators: BTreeSet<ObjectId>,
     pub examples: RelevantExamples,
 }
 

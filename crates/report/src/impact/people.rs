@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use bailiwick_model::ids::{ApplicationId, OrgCode, UserId};
+use bailiwick_model::ids::{ApplicationId, ObjectId, OrgCode, UserId};
 use bailiwick_model::object::{Delta, User};
 use bailiwick_model::report::entitlements::Entitlement;
 pub use bailiwick_model::report::impact::PeopleRow;
@@ -91,6 +91,8 @@ pub(super) fn rows(
     let other_users = &users_at_reopened_places(orgs, changes) - &touched.users;
     notes.narrowed_lists.extend(narrowed_lists(&comparer, &other_users));
 
+    notes.administrators.extend(administrators(before.org, &differences));
+
     let inexact = actions.iter().filter(|action| action.may_be_overstated());
     notes.overstated.extend(inexact.map(|action| action.name.clone()));
     sorted_rows(after, differences, omitted, notes)
@@ -121,6 +123,13 @@ fn group_by_difference<'a>(
         }
     }
     differences
+}
+
+/// Returns the users who gain an administrative right.
+fn administrators(org_before: &OrgState, differences: &Differences<'_>) -> Vec<ObjectId> {
+    let gaining = differences.iter().filter(|((_, it), _)| it.gains_administration(org_before));
+    let users = gaining.flat_map(|(_, subjects)| &subjects.users);
+    users.map(|id| ObjectId::User(org_before.org.org.clone(), UserId::clone(id))).collect()
 }
 
 /// Returns the lists that the change narrows for any of these users.

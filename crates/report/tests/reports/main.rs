@@ -12,5 +12,6 @@ mod audit_visibility;
 mod lint;
 mod queries;
 mod reviews;
+mod risk;
 mod rule_descriptions;
 mod selectors;

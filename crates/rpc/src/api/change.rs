@@ -7,6 +7,7 @@ use bailiwick_model::command::Command;
 use bailiwick_model::ids::{ObjectId, RequestId, Revision};
 use bailiwick_model::object::Delta;
 use bailiwick_model::report::impact::Impact;
+use bailiwick_model::report::risk::Risk;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 
@@ -130,6 +131,10 @@ pub struct PreviewReply {
     /// Side effects and likely mistakes, which do not prevent the change.
     #[serde(default)]
     pub warnings: Vec<String>,
+    /// The risk of the whole change. It is absent if the impact was not computed, or if the node is
+    /// older than this field: do not take that for harmless.
+    #[serde(default)]
+    pub risk: Option<Risk>,
 }
 
 /// An invalid row in a command that imports rows.

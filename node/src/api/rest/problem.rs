@@ -20,6 +20,7 @@ pub mod code {
     pub const BODY_TIMEOUT: &str = "body_timeout";
     pub const PRECONDITION_FAILED: &str = "precondition_failed";
     pub const BODY_TOO_LARGE: &str = "body_too_large";
+    pub const CONFIRMATION_REQUIRED: &str = "confirmation_required";
     pub const PARTIALLY_APPLIED: &str = "partially_applied";
     pub const MEDIA_TYPE_UNSUPPORTED: &str = "media_type_unsupported";
 }

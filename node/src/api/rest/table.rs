@@ -68,6 +68,7 @@ handler!(A, B);
 handler!(A, B, C);
 handler!(A, B, C, D);
 handler!(A, B, C, D, E);
+handler!(A, B, C, D, E, G);
 
 /// The table under construction.
 #[derive(Default)]

@@ -18,7 +18,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use tokio::sync::OnceCell;
 
-pub use self::files::FileWritten;
+pub use self::files::{Confirmation, FileWritten};
 use super::input::from_object;
 use super::output::{etag, matches_etag};
 use super::problem::code;

@@ -7,7 +7,7 @@ use std::marker::PhantomData;
 use axum::http::header::{ETAG, LOCATION};
 use axum::http::{HeaderName, StatusCode};
 use axum::response::{IntoResponse, Response};
-use bailiwick_admin::results::change::{ChangeRecord, ImpactReport};
+use bailiwick_admin::results::change::{ChangeRecord, ImpactReport, RiskReport};
 use bailiwick_admin::results::time::Timestamp;
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::object::Object;
@@ -43,6 +43,7 @@ pub struct Preview {
     changes: Vec<ChangeRecord>,
     changes_total: u64,
     impact: ImpactReport,
+    risk: Option<RiskReport>,
     /// Send this as `expect` to apply exactly this change with exactly this impact.
     digest: String,
     warnings: Vec<String>,
@@ -240,6 +241,7 @@ fn preview_response(call: &Call, reply: PreviewReply) -> Response {
         changes: reply.changes.iter().map(Into::into).collect(),
         changes_total: reply.changes_total,
         impact: (&reply.impact).into(),
+        risk: reply.risk.as_ref().map(Into::into),
         digest: reply.digest,
         warnings: reply.warnings,
     };

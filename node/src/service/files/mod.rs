@@ -99,18 +99,25 @@ pub struct Planned {
     pub warnings: Vec<String>,
     /// How the batches of an import depend on each other.
     pub previews: Previews,
+    /// The objects that are removed only because the file omits them.
+    pub pruned: Vec<String>,
+    /// Whether a later batch of a policy file may reverse access that an earlier one changes.
+    pub has_interim_access: bool,
 }
 
 impl Planned {
-    fn new(commands: Vec<Command>, seen: &OrgView, notes: Option<Notes>) -> Self {
+    /// Commands that were derived from the state at a revision.
+    pub fn new(commands: Vec<Command>, revision: Revision) -> Self {
         let can_be_previewed = submit::can_be_previewed(&commands);
         Self {
             commands,
-            revision: seen.view.revision,
+            revision,
             can_be_previewed,
-            notes,
+            notes: None,
             warnings: Vec::new(),
             previews: Previews::default(),
+            pruned: Vec::new(),
+            has_interim_access: false,
         }
     }
 }
@@ -204,8 +211,15 @@ impl Service {
             let uncompared = policy_file::uncompared(&file, state, &seen.org, options.prune);
             let commands = policy_file::plan(file, state, &seen.org, options)?;
 
-            let warnings = [policy_file::warnings(state, &commands), uncompared].concat();
-            Ok(Planned { warnings, ..Planned::new(commands, seen, None) })
+            Ok(Planned {
+                warnings: policy_file::ended_loans(&commands)
+                    .into_iter()
+                    .chain(uncompared)
+                    .collect(),
+                pruned: policy_file::pruned(&commands, options.prune),
+                has_interim_access: policy_file::has_interim_access(state, &commands),
+                ..Planned::new(commands, seen.view.revision)
+            })
         };
         self.with_org_view(caller, org, at, plan).await
     }
@@ -248,8 +262,14 @@ impl Service {
             let batches = file.batches(&seen.org)?;
             let previews = Previews::new(&file, &batches);
             let warnings = file.notes.warnings.clone();
-            let commands = batches.into_iter().map(|batch| batch.command).collect();
-            Ok(Planned { warnings, previews, ..Planned::new(commands, seen, Some(file.notes)) })
+            let commands = Vec::from_iter(batches.into_iter().map(|batch| batch.command));
+            Ok(Planned {
+                warnings,
+                previews,
+                pruned: policy_file::pruned(&commands, layout.openapi.prune),
+                notes: Some(file.notes),
+                ..Planned::new(commands, seen.view.revision)
+            })
         };
         self.with_org_view(caller, org, At::Linearizable, plan).await
     }
@@ -271,7 +291,7 @@ impl Service {
             }
             let batches = stores.chunks(ALLOCATE_STORES_MAX);
             let commands = batches.map(|part| command(seen.org.clone(), part.to_vec())).collect();
-            Ok(Planned::new(commands, seen, None))
+            Ok(Planned::new(commands, seen.view.revision))
         };
 
         // Like a list, a selection may be the first step of a revocation.

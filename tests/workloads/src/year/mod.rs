@@ -310,7 +310,7 @@ pub async fn made_anew(cluster: &Cluster, file: &str) -> Result<String, String> 
         owner_name: code("Owner"),
     };
     change(&cluster.client(), new_id(), &org).await?;
-    let ran = cluster.cli(ORG).within(FILE_MAX).run(&["policy", "apply", file, "--prune"]);
+    let ran = cluster.cli(ORG).within(FILE_MAX).run(&["policy", "apply", file, "--prune", "--yes"]);
     if ran.code != 0 {
         return Err(ran.to_string());
     }

@@ -294,7 +294,7 @@ fn confirm_import(model: &mut Model) {
         quoted(&command.words),
         "The import is applied in batches. Each batch is atomic.".to_owned(),
     ];
-    let risk = if tried.takes_access { Risk::Loss } else { Risk::Plain };
+    let risk = Risk::in_org(model, tried.risk);
     Confirm::open(model, text, risk, Act::Run(command, tried));
 }
 

@@ -458,7 +458,7 @@ fn confirm(model: &mut Model, valid: &Valid) {
 
     *command.subcommand = valid.args.clone().into();
     let text = confirmation_lines(&model.theme, valid);
-    let risk = if valid.tried.takes_access { Risk::Loss } else { Risk::Plain };
+    let risk = Risk::in_org(model, valid.tried.risk);
     Confirm::open_styled(model, text, risk, Act::Run(command, valid.tried.clone()));
 }
 
@@ -487,7 +487,7 @@ fn confirmation_lines(theme: &Theme, valid: &Valid) -> Vec<TextLine> {
 
     match &valid.preview {
         Some(preview) => {
-            lines.extend(summary::headline(theme, &preview.impact));
+            lines.extend(summary::headline(theme, preview));
             lines.extend(summary::warnings(theme, &preview.warnings));
         }
         None => {

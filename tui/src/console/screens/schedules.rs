@@ -255,7 +255,7 @@ fn forecast_lines(theme: &Theme, reply: &DeferredPreviewReply) -> Vec<TextLine> 
         return lines;
     }
 
-    lines.extend(summary::headline(theme, &preview.impact));
+    lines.extend(summary::headline(theme, preview));
     lines.extend(summary::warnings(theme, &preview.warnings));
     lines.extend(summary::details(theme, &preview.impact, false));
     lines.extend(summary::changes(theme, preview, false));

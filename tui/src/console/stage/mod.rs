@@ -9,7 +9,6 @@ mod baseline;
 pub mod draft;
 pub mod pipeline;
 pub mod request;
-mod risk;
 pub mod schedule;
 pub mod summary;
 pub mod together;
@@ -25,10 +24,10 @@ use bailiwick_policy::object::Object;
 use bailiwick_rpc::api::{PreviewReply, RejectionBody};
 use serde_bytes::ByteBuf;
 
+pub use super::widgets::dialog::Risk;
 pub use crate::cli::answer::Secret;
 pub use baseline::Baseline;
 pub use draft::{Bundle, CellEdit, Cells, GroupLabel, Staged};
-pub use risk::Risk;
 
 /// Identifies a staged edit for as long as the console runs.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]

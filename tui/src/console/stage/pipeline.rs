@@ -8,17 +8,17 @@
 use bailiwick_policy::command::{Command, PutMode};
 use bailiwick_policy::ids::{ObjectId, RequestId, Revision, StoreCode, Tick, UserId};
 use bailiwick_policy::mutation::Mutation;
-use bailiwick_policy::object::Object;
+use bailiwick_policy::object::{Delta, Object};
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::plan::is_undoable;
 use bailiwick_policy::reassignment::Reassignment;
+use bailiwick_policy::risk::RiskLevel;
 use bailiwick_reads::delivery::UNREACHABLE;
 use bailiwick_rpc::api::{
     OutcomeReply, PreviewReply, PreviewRequest, Receipt, RejectionBody, SubmitReply, SubmitRequest,
 };
 use serde_bytes::ByteBuf;
 
-use super::risk::is_harmless;
 use super::together::{self, TOGETHER};
 use super::{
     Cells, Confirming, Phase, Previewed, Risk, Stage, Staged, StagedId, request, schedule, summary,
@@ -285,8 +285,9 @@ fn apply_preview(model: &mut Model, id: StagedId, previewed: Previewed) {
 /// for confirmation.
 pub fn apply(model: &mut Model, effects: &mut Effects) {
     match current(model) {
-        Some(Staged { id, command, phase: Phase::Previewed(previewed), .. })
-            if is_harmless(command, &previewed.reply) =>
+        Some(Staged { id, phase: Phase::Previewed(previewed), .. })
+            if level(&previewed.reply) == Some(RiskLevel::Low)
+                && previewed.reply.warnings.is_empty() =>
         {
             send(model, *id, effects);
         }
@@ -301,11 +302,32 @@ fn confirm(model: &mut Model) {
     match &staged.phase {
         Phase::Previewed(previewed) => {
             let text = confirmation(model, staged, &previewed.reply);
-            let risk = Risk::assess(&staged.command, &previewed.reply);
+            let name = name_to_type(&staged.command, &previewed.reply);
+            let risk = Risk::for_level(level(&previewed.reply), name);
             Confirm::open_styled(model, text, risk, Act::Send(id));
         }
         Phase::Staged => model.confirming = Some(Confirming::One(id)),
         _ => {}
+    }
+}
+
+fn level(reply: &PreviewReply) -> Option<RiskLevel> {
+    reply.risk.as_ref().map(|risk| risk.level)
+}
+
+/// The ID of the one object that a command is about, or else the code of its organisation.
+fn name_to_type(command: &Command, reply: &PreviewReply) -> String {
+    match command {
+        Command::RevokeCredential { id } => id.to_string(),
+        Command::RotateKey { application, .. } => application.to_string(),
+        Command::Suspend { target } | Command::Remove { target, .. } => {
+            let text = target.to_string();
+            text.split_once(':').map_or(text.as_str(), |(_, key)| key).to_owned()
+        }
+        _ => command
+            .org()
+            .or_else(|| reply.changes.iter().find_map(Delta::org))
+            .map_or_else(|| "platform".to_owned(), ToString::to_string),
     }
 }
 

@@ -10,17 +10,15 @@ use bailiwick_policy::ids::ResourceId;
 use bailiwick_policy::impact::{
     Impact, ImpactRow, PeopleRow, PlacesRow, among, counted, stores_and_tills,
 };
-use bailiwick_policy::mutation::Mutation;
-use bailiwick_policy::object::{CredentialKind, UserType};
+use bailiwick_policy::object::Object;
+use bailiwick_policy::risk::{Category, Hazard, HazardKind, NOT_ASSESSED};
 use bailiwick_reads::delivery::UNREACHABLE;
 use bailiwick_rpc::api::PreviewReply;
 use ratatui::style::Style;
 
-use super::risk::appointed;
 use crate::console::screens::records::styled::{action_name, action_names};
 use crate::console::theme::Theme;
 use crate::console::widgets::canvas::TextLine;
-use crate::irreversible::{ends_sign_in, is_irreversible};
 use crate::sentence::capitalised;
 use crate::show::impact::{self, Listed};
 use crate::show::warnings::grouped;
@@ -63,6 +61,7 @@ const FIXES: &[(&str, &str)] = &[
     ("replacing the roles removes", "add the new role instead (Applications, Assign role)"),
     ("tokens from an identity provider", "suspend the application (Applications, Suspend/resume)"),
     ("AuthZEN requests about", "check the rows under Changes against the application's requests"),
+    ("previous email address", "change it at the same time in the systems that send it"),
     ("previous external ID", "change the ID in the applications that send it at the same time"),
     ("invit", "issue a new sign-in code (Users, Invite)"),
     ("can already sign in", "revoke the credentials that are not needed (Credentials, Revoke)"),
@@ -94,82 +93,79 @@ pub fn combined_outcome(
         return vec![("Its effect is shown to those who can approve it.".to_owned(), theme.dim)];
     }
 
-    // The impact does not count credentials, so it must not reassure where they change.
-    let mut lines = Vec::from_iter(
-        commands.iter().filter_map(|command| credential_line(theme, command, reply)),
-    );
+    // A new key extends the application's access in time, which the impact counts as a gain.
+    let rotations = Vec::from_iter(commands.iter().filter_map(|it| rotation_line(theme, it)));
+    let mut lines = if rotations.len() == commands.len() {
+        hazards(theme, reply)
+    } else {
+        headline(theme, reply)
+    };
+    lines.splice(..0, rotations);
     lines.dedup();
 
-    // A new key extends the application's access in time, which the impact counts as a gain.
-    let rotates_keys = commands.iter().all(|command| matches!(command, Command::RotateKey { .. }));
-    if lines.is_empty() {
-        lines = headline(theme, &reply.impact);
-    } else if !rotates_keys {
-        lines.extend(losses_and_gains(theme, &reply.impact));
-    }
-
-    lines.extend(appointments(reply).map(|text| (text, theme.warn)));
     for line in highlights(reply) {
         let style = change_style(theme, &line);
         lines.push((line, style));
     }
-
-    if commands.iter().any(|command| is_irreversible(command, reply)) {
-        lines.push(("▲ An undo cannot restore all of this access".to_owned(), theme.warn));
-    }
-    if commands.iter().any(|command| matches!(command, Command::Remove { .. })) {
+    if reply
+        .changes
+        .iter()
+        .any(|it| matches!((&it.before, &it.after), (None, Some(Object::Tombstone(_)))))
+    {
         lines.push(("▲ The ID cannot be reused.".to_owned(), theme.warn));
     }
     lines
 }
 
-/// A line for those who become owners, and one for those who become admins.
-fn appointments(reply: &PreviewReply) -> impl Iterator<Item = String> {
-    [UserType::Owner, UserType::Admin].into_iter().filter_map(|user_type| {
-        let users = Vec::from_iter(appointed(reply).filter(|user| user.user_type == user_type));
-
-        match users.as_slice() {
-            [] => None,
-            [user] => Some(format!("▲ {} becomes an {user_type}", user.name)),
-            several => Some(format!("▲ {} users become {user_type}s", several.len())),
-        }
-    })
-}
-
-/// The warning for a command that creates an operator's credential, or revokes credentials.
-fn credential_line(theme: &Theme, command: &Command, reply: &PreviewReply) -> Option<TextLine> {
-    let revokes = reply.changes.iter().any(ends_sign_in);
-    let (text, style) = match Mutation::from(command).command() {
-        Some(Command::CreateCredential { kind: CredentialKind::Operator, .. }) => {
-            ("▲ Its holder gets full access to every organisation", theme.warn)
-        }
-        Some(Command::RevokeCredential { .. }) => {
-            ("✗ The credential stops working at once", theme.bad)
-        }
-        // This revokes only keys that have expired.
-        Some(Command::RotateKey { overlap_ms: Some(1..), .. }) => {
+fn rotation_line(theme: &Theme, command: &Command) -> Option<TextLine> {
+    let Command::RotateKey { overlap_ms, .. } = command else { return None };
+    let (text, style) = match overlap_ms {
+        Some(1..) => {
             ("✓ The new key works at once, and the old keys until the overlap ends", theme.good)
         }
-        Some(Command::RotateKey { .. }) if revokes => {
-            ("✗ The old keys stop working at once", theme.bad)
-        }
-        _ if revokes => ("✗ The revoked credentials stop working at once", theme.bad),
-        _ => return None,
+        Some(0) | None => ("✗ The old keys stop working at once", theme.bad),
     };
     Some((text.to_owned(), style))
 }
 
-/// Who loses and who gains access, in at most a line each.
-pub fn headline(theme: &Theme, impact: &Impact) -> Vec<TextLine> {
-    if impact.is_none() {
-        return vec![("✓ No change in access".to_owned(), theme.good)];
-    }
-
+/// Who loses and who gains access, in at most a line each, and then the hazards.
+pub fn headline(theme: &Theme, reply: &PreviewReply) -> Vec<TextLine> {
+    let impact = &reply.impact;
+    let hazards = hazards(theme, reply);
     let mut lines = losses_and_gains(theme, impact);
-    if !impact.takes_access() {
+
+    // The impact counts neither credentials nor identifiers, so it must not reassure about those.
+    let may_hide_loss = reply.risk.as_ref().is_none_or(|risk| {
+        risk.is_irreversible() || risk.hazards.iter().any(|it| it.kind == HazardKind::Identifier)
+    });
+    if impact.is_none() && hazards.is_empty() {
+        lines.push(("✓ No change in access".to_owned(), theme.good));
+    } else if !impact.takes_access() && !may_hide_loss {
         lines.push(("✓ Nobody loses access".to_owned(), theme.good));
     }
+
+    lines.extend(hazards);
     lines
+}
+
+fn hazards(theme: &Theme, reply: &PreviewReply) -> Vec<TextLine> {
+    let Some(risk) = &reply.risk else {
+        return vec![(format!("▲ {}", capitalised(NOT_ASSESSED)), theme.warn)];
+    };
+
+    let describe = |hazard: &Hazard| {
+        // A reference such as `user:kit` must keep its case, so that it is replaced by a name.
+        let text = hazard.to_string();
+        let starts_with_name = hazard.examples.first().is_some_and(|it| text.starts_with(&**it));
+        let text = if starts_with_name { text } else { capitalised(&text) };
+
+        if hazard.kind.category() == Category::Irreversible {
+            (format!("✗ {text}"), theme.bad)
+        } else {
+            (format!("▲ {text}"), theme.warn)
+        }
+    };
+    risk.hazards.iter().map(describe).collect()
 }
 
 fn losses_and_gains(theme: &Theme, impact: &Impact) -> Vec<TextLine> {

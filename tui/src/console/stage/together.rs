@@ -141,9 +141,9 @@ pub fn confirm(model: &mut Model) {
 
     let edits = edits(model);
     let text = confirmation(model, &edits, reply);
-    let risk = edits.iter().map(|staged| Risk::assess(&staged.command, reply)).max();
+    let risk = Risk::in_org(model, reply.risk.as_ref().map(|risk| risk.level));
     let act = Act::SendAll(Box::new(Run::new(&edits, reply.digest.clone())));
-    Confirm::open_styled(model, text, risk.unwrap_or(Risk::Loss), act);
+    Confirm::open_styled(model, text, risk, act);
 }
 
 /// Handles the rejection of the edit at `position` in the combined preview. The edit becomes a

@@ -72,6 +72,7 @@ fn the_confirmation_gets_stricter_as_more_access_is_lost() {
         ("user invite mia", Some(Risk::Plain)),
         ("user edit tess --type owner", Some(Risk::Plain)),
         ("user create boss --type admin --place org", Some(Risk::Plain)),
+        ("user edit tess --email eve@acme.example", Some(Risk::Plain)),
         ("store allocate --group Pop-up north-8", Some(Risk::Loss)),
         (
             "access-group break-glass north-8 --group Pop-up --for 2h --reason test",
@@ -90,7 +91,21 @@ fn the_confirmation_gets_stricter_as_more_access_is_lost() {
 fn the_confirmation_of_an_appointment_names_it() {
     let mut driver = Driver::over(staffed());
     stage(&mut driver, "user edit tess --type owner");
-    assert_shows(driver.press("p enter"), &["│ ▲ Tess Lowe becomes an owner"]);
+    assert_shows(driver.press("p enter"), &["│ ▲ Tess Lowe (tess) becomes an owner"]);
+}
+
+#[test]
+fn the_preview_of_a_node_that_assesses_no_risk_is_not_harmless() {
+    let mut driver = Driver::settled();
+    stage(&mut driver, "store allocate --group Admin north-8");
+    let Phase::Previewed(previewed) = &mut driver.press("p").model.stage.edits[0].phase else {
+        panic!("no preview");
+    };
+    previewed.reply.risk = None;
+
+    driver.type_ahead("enter");
+    assert_shows(&driver, &["Confirm change", "too old to assess the risk"]);
+    assert!(driver.press("enter").sent.is_empty(), "the dialog starts on Cancel");
 }
 
 #[test]

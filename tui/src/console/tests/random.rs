@@ -77,12 +77,14 @@ fn previewed(model: &Model, id: StagedId) -> Option<Previewed> {
     }
 }
 
-/// The edit whose preview is on the screen, if it takes no access away and has no warning.
+/// The edit whose preview is on the screen, if it has no loss, no hazard and no warning.
 fn harmless_on_screen(model: &Model) -> Option<StagedId> {
     let staged = pipeline::current(model).filter(|_| model.view == View::Pending)?;
     let reply = previewed(model, staged.id)?.reply;
 
-    (!reply.impact.takes_access() && reply.warnings.is_empty()).then_some(staged.id)
+    let has_no_hazard = reply.risk?.hazards.is_empty();
+    (has_no_hazard && !reply.impact.takes_access() && reply.warnings.is_empty())
+        .then_some(staged.id)
 }
 
 /// Sends a message to the console and checks the effects.

@@ -1,6 +1,7 @@
 //! The confirmation dialog, which is the same for every change and for quitting.
 
 use bailiwick_policy::impact::counted;
+use bailiwick_policy::risk::RiskLevel;
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 use ratatui::layout::Rect;
 
@@ -11,7 +12,7 @@ use crate::cli::invocation::Invocation;
 use crate::console::effect::Effects;
 use crate::console::model::{Model, Tone};
 use crate::console::screens::answers;
-use crate::console::stage::{Risk, StagedId, pipeline, together};
+use crate::console::stage::{StagedId, pipeline, together};
 use crate::console::text_input::TextInput;
 
 const WIDTH: u16 = 76;
@@ -28,6 +29,34 @@ pub enum Act {
     /// Runs an import or a membership change after its dry run.
     Run(Invocation, Tried),
     Quit,
+}
+
+/// How a question is answered.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Risk {
+    /// The dialog starts on the confirming button.
+    Plain,
+    /// The dialog starts on Cancel.
+    Loss,
+    /// Typing this name confirms it.
+    Typed(String),
+}
+
+impl Risk {
+    /// How a change is confirmed, given the node's assessment if there is one.
+    pub fn for_level(level: Option<RiskLevel>, name: String) -> Self {
+        match level {
+            Some(RiskLevel::Low | RiskLevel::Sensitive) => Self::Plain,
+            Some(RiskLevel::Loss) | None => Self::Loss,
+            Some(RiskLevel::Severe) => Self::Typed(name),
+        }
+    }
+
+    /// Like [`Self::for_level`], for a change of no single object.
+    pub fn in_org(model: &Model, level: Option<RiskLevel>) -> Self {
+        let org = model.org.as_ref().map_or("platform", |org| org.as_str());
+        Self::for_level(level, org.to_owned())
+    }
 }
 
 /// A question whose risk decides how it is answered.
@@ -50,7 +79,8 @@ impl Confirm {
         let styles = std::iter::once(theme.title).chain(std::iter::repeat(theme.text));
         let mut text: Vec<TextLine> = text.into_iter().zip(styles).collect();
         if risk == Risk::Loss {
-            text.insert(text.len().min(1), ("✗ This change removes access".to_owned(), theme.bad));
+            let line = ("✗ This change can remove access".to_owned(), theme.bad);
+            text.insert(text.len().min(1), line);
         }
         Self::open_styled(model, text, risk, act);
     }

@@ -8,7 +8,7 @@ use ratatui::widgets::{Block, BorderType, Clear, Widget};
 use unicode_width::UnicodeWidthChar;
 
 use super::canvas::{Canvas, width};
-pub use super::confirm::{Act, Confirm, ask_to_quit, asks_to_quit};
+pub use super::confirm::{Act, Confirm, Risk, ask_to_quit, asks_to_quit};
 pub use super::form::Form;
 pub use super::picker::{PICKER_ROWS, Picker};
 use super::{confirm, form, help, palette, picker, secret};

@@ -15,11 +15,13 @@ use bailiwick_admin::import::openapi::DOCUMENT_BYTES_MAX;
 use bailiwick_admin::import::{
     self, Batch, Deferral, ImportKind, Layout, Notes, OptionSyntax, ParsedFile, Previews,
 };
+use bailiwick_admin::policy_file;
 use bailiwick_admin::results::change::ImpactReport;
 use bailiwick_admin::submit::{TOO_LARGE, can_be_previewed};
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::OrgCode;
 use bailiwick_policy::impact::counted;
+use bailiwick_policy::risk::RiskLevel;
 use bailiwick_rpc::api::PreviewReply;
 use bailiwick_rpc::call::WhoAmIRequest;
 use serde_json::json;
@@ -35,7 +37,7 @@ use crate::exit::CliError;
 use crate::input::{csv_error, file_error, is_stdin, read_at_most, read_table_file};
 use crate::output::new_file::NewFile;
 use crate::output::out::Out;
-use crate::write::{PreviewResult, Refusal, confirm};
+use crate::write::{PreviewResult, Refusal, WriteOptions, confirm};
 
 /// The findings of a dry run of an import, or of a change to the cluster's membership.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -44,8 +46,8 @@ pub struct Tried {
     pub sha256: String,
     /// The digest of the preview; `None` if the file is too large to be previewed.
     pub digest: Option<String>,
-    /// Whether the change may remove somebody's access.
-    pub takes_access: bool,
+    /// The risk of an import; `None` if it was not assessed.
+    pub risk: Option<RiskLevel>,
     /// The text that must be typed to confirm the change: a node ID or a cluster version.
     pub typed: Option<String>,
 }
@@ -59,7 +61,7 @@ pub(crate) async fn import(
     out: &mut Out<'_>,
 ) -> Result<(ImportResult, Tried), CliError> {
     let dry_run = dry_run || args.dry_run;
-    let mut tried = Tried { takes_access: true, ..Tried::default() };
+    let mut tried = Tried::default();
 
     let result = match args.resume {
         Some(_) if dry_run => {
@@ -78,7 +80,7 @@ pub(crate) async fn import(
 
     if let ImportResult::Previewed(previewed) = &result {
         let reply = &previewed.preview.0;
-        tried.takes_access = reply.impact.takes_access();
+        tried.risk = reply.risk.as_ref().map(|risk| risk.level);
         tried.digest = Some(reply.digest.clone());
     }
     Ok((result, tried))
@@ -258,14 +260,16 @@ async fn confirm_import(
         return Err(CliError::Local(message.to_owned()));
     }
 
-    let Some(preview) = preview else {
-        if confirm::is_interactive(context) {
-            confirm::note_warnings(&notes.warnings, out)?;
-        }
-        return confirm::without_preview(context, commands, out).await;
+    let options = WriteOptions {
+        show_impact: true,
+        warnings: &notes.warnings,
+        pruned: &policy_file::pruned(commands, args.openapi.prune),
+        ..WriteOptions::default()
     };
-
-    confirm::review(context, commands, preview, true, out).await
+    match preview {
+        Some(preview) => confirm::review(context, commands, preview, options, out).await,
+        None => confirm::without_preview(context, commands, options, out).await,
+    }
 }
 
 /// Returns `None` if the import is too large for one preview.

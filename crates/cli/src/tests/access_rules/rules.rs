@@ -332,5 +332,5 @@ fn a_leaver_loses_groups_and_limits_first_however_many_other_rights_they_have() 
 #[test]
 fn a_revocation_is_never_previewed_as_no_change() {
     let preview = done(&shop(), "--dry-run credential revoke kim-key").stdout;
-    assert_has(&preview, "impact:\n  1 credential can no longer be used\nnothing was changed");
+    assert_has(&preview, "stops working at once, and cannot be restored\nnothing was changed");
 }

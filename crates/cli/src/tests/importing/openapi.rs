@@ -106,8 +106,10 @@ fn an_operation_that_left_the_document_is_listed_and_removed_only_by_prune() {
     let line = format!("import openapi {}", file(&fake, "api.yaml", first));
     assert!(done(&fake, &line).stderr.contains("DELETE /fleet/vans"));
     done(&fake, &format!("{line} --prune --dry-run"));
+    let unconfirmed = crate::tests::bailiwick(&fake, &format!("{line} --prune")).stderr;
+    assert!(unconfirmed.contains("pass --yes"), "{unconfirmed}");
     assert!(endpoint(&fake, "DELETE /fleet/vans").is_some());
-    done(&fake, &format!("{line} --prune"));
+    done(&fake, &format!("{line} --prune --yes"));
     assert!(endpoint(&fake, "DELETE /fleet/vans").is_none());
     assert!(
         endpoint(&fake, "GET /fleet/vans").and(endpoint(&fake, "POST /v2/customers")).is_some()

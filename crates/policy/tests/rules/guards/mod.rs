@@ -1,7 +1,7 @@
 //! Random histories in which all features meet. Every kind of mutation is drawn, by people, a
 //! directory, operators and the cluster, while proposals and schedules wait and time passes.
 //!
-//! Each accepted change is judged by six oracles: `gains`, `previews`, `routes`, `reviewed`,
+//! Each accepted change is judged by seven oracles: `gains`, `previews`, `risks`, `routes`, `reviewed`,
 //! `pending` and `identity`. `CHANGES=200000 SEED=7` makes a longer run. A failure names the seed
 //! that repeats it.
 
@@ -15,6 +15,7 @@ mod pending;
 mod periods;
 mod previews;
 mod reviewed;
+mod risks;
 mod routes;
 mod work;
 
@@ -204,6 +205,7 @@ fn play(mut world: World, seed: u64, coverage: &mut Coverage) {
             .judge(&step, &pending.responsible(&step))
             .and_then(|()| coverage.previews.judge(&step))
             .and_then(|()| coverage.routes.judge(&step, &command))
+            .and_then(|()| risks::judge(&step))
             .and_then(|()| reviewed.judge(&step))
             .and_then(|()| pending.judge(&step))
             .and_then(|()| identity.judge(&step));

@@ -36,7 +36,7 @@ pub struct Tally {
 
 /// Why the preview of a step is not compared with its effect.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-enum Skip {
+pub enum Skip {
     /// The proposer of a request may not learn its effect.
     Request,
     /// The proposal cannot be approved, or the schedule fails.
@@ -131,7 +131,7 @@ fn is_compared(before: &State, after: &State, place: &Place) -> bool {
 }
 
 /// The state in which a step ends if nothing else happens first, and the changes that lead there.
-fn final_effect(step: &Step<'_>) -> Result<(State, Vec<Delta>), Skip> {
+pub fn final_effect(step: &Step<'_>) -> Result<(State, Vec<Delta>), Skip> {
     let mut world = step.after.clone();
     let mut changes = step.changes.to_vec();
     while let Some(work) = work::created(&world.state, &changes) {

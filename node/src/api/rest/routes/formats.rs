@@ -188,6 +188,9 @@ impl From<FileError> for Problem {
                     PolicyFileError::OtherOrg { .. } => {
                         ", or pass `from_other_org=true` to copy it"
                     }
+                    PolicyFileError::InterimAccess => {
+                        ", or pass `allow_interim_access=true` to accept that"
+                    }
                     _ => "",
                 };
                 let status = match error {

@@ -16,7 +16,7 @@ use serde_json::{Map, Value};
 use super::formats::{self, CSV, CsvLayout, TableOutput};
 use crate::api::rest::table::JSON;
 use crate::api::rest::types::Where;
-use crate::api::rest::write::FileWritten;
+use crate::api::rest::write::{Confirmation, FileWritten};
 use crate::api::rest::{Api, Call, Consistency, Org, Path, Problem, Query, Valid, Write};
 use crate::service::UPLOAD_BYTES_MAX;
 
@@ -233,6 +233,7 @@ async fn import_openapi(
     call: Call,
     Org(org): Org,
     Query(mapping): Query<OpenApiMapping>,
+    Query(confirmation): Query<Confirmation>,
     write: Write,
 ) -> Result<FileWritten, Problem> {
     let syntax = OptionSyntax::QueryParameters;
@@ -240,7 +241,7 @@ async fn import_openapi(
     let kind = ImportKind::OpenApi;
     let file = call.body().clone();
     let plan = call.service().plan_import(call.caller(), org.clone(), kind, file, layout);
-    write.submit_file(&org, plan).await
+    write.submit_prunable(&org, confirmation, plan).await
 }
 
 async fn export(

@@ -4,19 +4,18 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use axum::http::StatusCode;
 use axum::response::Response;
-use bailiwick_admin::policy_file::ApplyOptions;
+use bailiwick_admin::policy_file::{ApplyOptions, PolicyFileError};
 use bailiwick_admin::policy_tests::{Outcome, TestReport};
 use bailiwick_rpc::api::At;
-use futures::TryFutureExt;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
 use super::formats::{self, YAML};
 use crate::api::rest::table::JSON;
-use crate::api::rest::write::FileWritten;
+use crate::api::rest::write::{Confirmation, FileWritten};
 use crate::api::rest::{Api, Call, Consistency, Json, Org, Problem, Query, Write};
-use crate::service::{ExportFormat, UPLOAD_BYTES_MAX};
+use crate::service::{ExportFormat, FileError, UPLOAD_BYTES_MAX};
 
 pub fn register(api: &mut Api) {
     let path = |rest: &str| format!("/v1/orgs/{{org}}/policy{rest}");
@@ -66,6 +65,14 @@ struct ApplyQuery {
     from_other_org: bool,
 }
 
+#[derive(Deserialize, JsonSchema)]
+struct BatchQuery {
+    /// Applies a change of several batches even if a subject has access between them that neither
+    /// the present policy nor the file gives, or lacks access that both give.
+    #[serde(default)]
+    allow_interim_access: bool,
+}
+
 impl From<ApplyQuery> for ApplyOptions {
     fn from(ApplyQuery { prune, from_other_org }: ApplyQuery) -> Self {
         Self { prune, from_other_org }
@@ -91,6 +98,8 @@ async fn apply(
     call: Call,
     Org(org): Org,
     Query(query): Query<ApplyQuery>,
+    Query(batches): Query<BatchQuery>,
+    Query(confirmation): Query<Confirmation>,
     write: Write,
 ) -> Result<FileWritten, Problem> {
     let file = call.body().clone();
@@ -101,10 +110,17 @@ async fn apply(
     let service = call.service();
     let caller = call.caller();
     let is_planned = AtomicBool::new(false);
-    let plan = service
-        .plan_policy(caller, org.clone(), At::Linearizable, file.clone(), query.into())
-        .inspect_ok(|_| is_planned.store(true, Ordering::Relaxed));
-    let problem = match write.submit_file(&org, plan).await {
+    let plan =
+        service.plan_policy(caller, org.clone(), At::Linearizable, file.clone(), query.into());
+    let plan = async {
+        let planned = plan.await?;
+        if planned.has_interim_access && !batches.allow_interim_access {
+            return Err(FileError::Policy(PolicyFileError::InterimAccess));
+        }
+        is_planned.store(true, Ordering::Relaxed);
+        Ok(planned)
+    };
+    let problem = match write.submit_prunable(&org, confirmation, plan).await {
         Ok(written) => return Ok(written),
         Err(problem) => problem,
     };

@@ -1,6 +1,6 @@
 //! Changes that wait for a second person's approval.
 
-use bailiwick_admin::results::change::{ChangeRecord, ImpactReport};
+use bailiwick_admin::results::change::{ChangeRecord, ImpactReport, RiskReport};
 use bailiwick_admin::results::object::ProposalRecord;
 use bailiwick_admin::results::schedules::BasisRecord;
 use bailiwick_policy::command::Command;
@@ -50,6 +50,8 @@ struct ProposalDetails {
     changes: Vec<ChangeRecord>,
     changes_total: u64,
     impact: ImpactReport,
+    /// Null if the approval would be rejected, or if the caller may not see its effect.
+    risk: Option<RiskReport>,
     /// The `expect` of the approval. Null if the caller cannot approve the proposal.
     digest: Option<String>,
     /// What the proposal was planned for. Null for a request whose effect the caller may not see.
@@ -102,7 +104,15 @@ async fn get(
     let request = DeferredPreviewRequest::new(id, At::AtExactly(snapshot.revision()));
     let reply = service.read(caller, request).await?;
     let PreviewReply {
-        revision, rejected, changes, changes_total, impact, digest, warnings, ..
+        revision,
+        rejected,
+        changes,
+        changes_total,
+        impact,
+        digest,
+        warnings,
+        risk,
+        ..
     } = reply.preview;
     let details = ProposalDetails {
         proposal: proposal.as_ref().into(),
@@ -111,6 +121,7 @@ async fn get(
         changes: changes.iter().map(Into::into).collect(),
         changes_total,
         impact: (&impact).into(),
+        risk: risk.as_ref().map(Into::into),
         digest: reply.refusal.is_none().then_some(digest),
         planned: reply.basis.map(Into::into),
         warnings,

@@ -1,6 +1,6 @@
 //! Changes that run at a later time.
 
-use bailiwick_admin::results::change::{ChangeRecord, ImpactReport};
+use bailiwick_admin::results::change::{ChangeRecord, ImpactReport, RiskReport};
 use bailiwick_admin::results::schedules::{BasisRecord, ScheduleRecord};
 use bailiwick_policy::object::RecordId;
 use bailiwick_policy::schedule::{ScheduleCommand, ScheduleId, ScheduleStatus};
@@ -69,6 +69,7 @@ struct SchedulePreview {
     changes: Vec<ChangeRecord>,
     changes_total: u64,
     impact: ImpactReport,
+    risk: Option<RiskReport>,
     warnings: Vec<String>,
 }
 
@@ -96,6 +97,7 @@ impl From<PreviewReply> for SchedulePreview {
             changes: reply.changes.iter().map(Into::into).collect(),
             changes_total: reply.changes_total,
             impact: (&reply.impact).into(),
+            risk: reply.risk.as_ref().map(Into::into),
             warnings: reply.warnings,
         }
     }

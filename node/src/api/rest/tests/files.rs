@@ -63,11 +63,64 @@ async fn pruning_follows_its_preview() {
     assert_eq!(post(&node, "policy/apply", file).await.expect(200).json["changed"], false);
     let preview = post(&node, "policy/apply?prune=true&dry_run=true", file).await.expect(200).json;
     assert_eq!(preview["changes"][0]["id"], "endpoint:POST /orders");
+    assert_eq!(preview["risk"]["hazards"], json!([]));
     post(&node, "policy/apply?prune=true&expect=0", file).await.problem(409, "conflict");
     assert_eq!(count(&node, "endpoints").await, 2);
     let path = format!("policy/apply?prune=true&expect={}", preview["digest"].as_str().unwrap());
     post(&node, &path, file).await.expect(200);
     assert_eq!(count(&node, "endpoints").await, 1);
+}
+
+#[tokio::test]
+async fn pruning_removes_nothing_unconfirmed() {
+    let node = shop().await;
+    let document = r#"{"openapi": "3.1.0", "paths": {"/orders": {"get": {"tags": ["Orders"]}}}}"#;
+    let file = "endpoints: { GET /orders: { resource: Orders } }";
+    for (path, file) in [("imports/openapi", document), ("policy/apply", file)] {
+        let answer = post(&node, &format!("{path}?prune=true"), file).await;
+        let problem = answer.problem(409, "confirmation_required").json;
+        assert_eq!(problem["examples"], json!(["endpoint:POST /orders"]), "{path}");
+    }
+    assert_eq!(count(&node, "endpoints").await, 2);
+
+    post(&node, "policy/apply?prune=true&confirm=true", file).await.expect(200);
+    assert_eq!(count(&node, "endpoints").await, 1);
+}
+
+#[tokio::test]
+async fn interim_access_needs_consent() {
+    let node = shop().await;
+    let policy = |old: &str, group: &str| {
+        let store = |n| format!("  t{n}: {{name: T{n}, group: {group}}}\n");
+        format!(
+            "access-groups:
+  old: {{name: Old, grants: {{Orders: {{data: {old}}}}}}}
+  new: {{name: New, grants: {{Orders: {{data: Read}}}}}}
+stores:
+{}",
+            (0..1_100).map(store).collect::<String>()
+        )
+    };
+    post(&node, "policy/apply", policy("Read", "old")).await.expect(200);
+
+    let file = policy("Read+Write", "new");
+    post(&node, "policy/apply", &file).await.problem(422, "interim_access");
+    post(&node, "policy/apply?allow_interim_access=true", &file).await.expect(200);
+}
+
+#[tokio::test]
+async fn a_dry_run_and_a_proposal_have_the_same_risk() {
+    let node = shop().await;
+    let file = "users: { zed: { name: Zed, type: admin, places: [org] } }";
+    let risk = post(&node, "policy/apply?dry_run=true", file).await.expect(200).json["risk"].take();
+    assert_eq!(
+        (&risk["level"], &risk["hazards"][0]["kind"]),
+        (&json!("sensitive"), &json!("admin"))
+    );
+
+    let proposed = post(&node, "policy/apply?propose=true", file).await.expect(202).json;
+    let path = format!("GET proposals/{}", proposed["proposals"][0].as_str().unwrap());
+    assert_eq!(node.call(&path).await.expect(200).json["risk"], risk);
 }
 
 #[tokio::test]

@@ -4,15 +4,17 @@
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use bailiwick_admin::backend::SubmitOutcome;
-use bailiwick_admin::import::{Deferral, Notes, Previews};
-use bailiwick_admin::results::change::{ChangeRecord, ImpactReport};
+use bailiwick_admin::import::{Deferral, Notes};
+use bailiwick_admin::results::change::{ChangeRecord, ImpactReport, RiskReport};
 use bailiwick_admin::reviews::Batched;
-use bailiwick_admin::submit::{Submitted, can_be_previewed};
+use bailiwick_admin::submit::Submitted;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{OrgCode, RequestId, Revision};
+use bailiwick_policy::impact::among;
+use bailiwick_policy::limits::EXAMPLES_MAX;
 use bailiwick_policy::schedule::ScheduleId;
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::Write;
 use crate::api::rest::output::stamp;
@@ -22,6 +24,13 @@ use crate::api::rest::{Describe, Problem};
 use crate::service::{Batches, FileError, Planned, Resolution, Submission};
 
 const HEADERS: [&str; 2] = ["X-Bailiwick-Revision", "X-Bailiwick-Receipt"];
+
+#[derive(Deserialize, JsonSchema)]
+pub struct Confirmation {
+    /// Confirms the removals of `prune`, which otherwise need `expect`.
+    #[serde(default)]
+    confirm: bool,
+}
 
 /// What a file would change. Nothing has changed.
 #[derive(Serialize, JsonSchema)]
@@ -34,9 +43,10 @@ struct FilePreview {
     batches: usize,
     /// The first 200 changed objects.
     changes: Vec<ChangeRecord>,
-    /// Null, like `impact` and `digest`, if the file is valid but too large to preview.
+    /// Null, like `impact`, `risk` and `digest`, if the file is valid but too large to preview.
     changes_total: Option<u64>,
     impact: Option<ImpactReport>,
+    risk: Option<RiskReport>,
     /// Send this as `expect` to apply exactly this change with exactly this impact.
     digest: Option<String>,
     warnings: Vec<String>,
@@ -118,15 +128,28 @@ impl Write {
     ) -> Result<FileWritten, Problem> {
         let plan = async {
             let (Batched { commands, warnings }, revision) = plan.await?;
-            let can_be_previewed = can_be_previewed(&commands);
-            Ok(Planned {
-                commands,
-                revision,
-                can_be_previewed,
-                notes: None,
-                warnings,
-                previews: Previews::default(),
-            })
+            Ok(Planned { warnings, ..Planned::new(commands, revision) })
+        };
+        self.submit_planned(org, plan).await
+    }
+
+    /// Like [`Self::submit_file`], for a file that can be pruned. A file that has lost some lines
+    /// must remove nothing, unless somebody has confirmed or will approve that.
+    pub async fn submit_prunable(
+        &self,
+        org: &OrgCode,
+        Confirmation { confirm }: Confirmation,
+        plan: impl Future<Output = Result<Planned, FileError>>,
+    ) -> Result<FileWritten, Problem> {
+        let options = &self.options;
+        let is_confirmed = confirm || options.expect.is_some() || options.propose;
+
+        let plan = async {
+            let planned = plan.await?;
+            if is_confirmed || options.dry_run || planned.pruned.is_empty() {
+                return Ok(planned);
+            }
+            Err(confirmation_required(planned.pruned))
         };
         self.submit_planned(org, plan).await
     }
@@ -171,6 +194,7 @@ impl Write {
             changes: Vec::new(),
             changes_total: None,
             impact: None,
+            risk: None,
             digest: None,
             warnings: Vec::new(),
             notes,
@@ -188,6 +212,7 @@ impl Write {
                 changes: reply.changes.iter().map(Into::into).collect(),
                 changes_total: Some(reply.changes_total),
                 impact: Some((&reply.impact).into()),
+                risk: reply.risk.as_ref().map(Into::into),
                 digest: Some(reply.digest),
                 warnings: reply.warnings,
                 ..body
@@ -299,6 +324,19 @@ impl Write {
         stamp(&mut response, &self.call, revision, None);
         FileWritten(response)
     }
+}
+
+fn confirmation_required(mut pruned: Vec<String>) -> Problem {
+    let count = pruned.len() as u64;
+    let detail = format!(
+        "`prune` would remove {}: check that the file is complete, and pass `confirm=true`, or the \
+         digest of a dry run as `expect`",
+        among(&pruned, count)
+    );
+
+    pruned.truncate(EXAMPLES_MAX);
+    Problem::new(StatusCode::CONFLICT, code::CONFIRMATION_REQUIRED, detail)
+        .with_examples(pruned, count)
 }
 
 fn outcome_url(org: &OrgCode, request: RequestId) -> String {

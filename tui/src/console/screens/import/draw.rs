@@ -325,7 +325,7 @@ fn add_outcome(lines: &mut Vec<TextLine>, theme: &Theme, trial: &Trial, valid: &
         }
         Some(preview) => {
             lines.push((describe_changes(preview), theme.text));
-            lines.extend(summary::headline(theme, &preview.impact));
+            lines.extend(summary::headline(theme, preview));
             lines.extend(summary::warnings(theme, &preview.warnings));
             if !preview.impact.is_none() {
                 let details = summary::details(theme, &preview.impact, false);
