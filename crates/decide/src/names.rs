@@ -18,7 +18,7 @@ pub fn users<'a>(org: &'a OrgState, name: &str) -> [Option<Subject<'a>>; 3] {
     }
     [
         org.users.get_key_value(name).map(|(id, _)| id.as_str()),
-        org.attachments.user_with_external_id(name).map(|id| id.as_str()),
+        org.user_by_external_id(name).map(|id| id.as_str()),
         name.contains('@').then(|| org.user_with_email(name)).flatten().map(|id| &**id),
     ]
     .map(|id| id.map(Subject::User))

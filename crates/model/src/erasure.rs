@@ -11,7 +11,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use sha2::{Digest, Sha256};
 
 use crate::command::CLUSTER_LABEL;
 use crate::ids::{ObjectId, OrgCode, RequestId, Revision, UserId};
@@ -97,10 +96,10 @@ fn known_users(org: &OrgState) -> impl Iterator<Item = (&str, Revision)> {
 impl OrgState {
     /// Whether an ID belonged to an object that was removed, or to a user who was erased.
     pub fn is_retired(&self, id: &ObjectId) -> bool {
-        let is_erased = |user| self.retired.contains_key(&self.org.erased_id(user));
-        !self.retired.is_empty()
-            && (self.retired.contains_key(id.to_string().as_str())
-                || matches!(id, ObjectId::User(_, user) if is_erased(user)))
+        if let ObjectId::User(_, user) = id {
+            return self.user_tombstone(user.as_str()).is_some();
+        }
+        !self.retired.is_empty() && self.retired.contains_key(id.to_string().as_str())
     }
 }
 
@@ -108,9 +107,7 @@ impl Org {
     /// The text under which an erased user's ID stays retired. It is a salted hash, because the ID
     /// may name the user. It is stored, so it must never change.
     pub fn erased_id(&self, user: &UserId) -> Arc<str> {
-        let hash = Sha256::digest(format!("{} {} {user}", self.org, self.meta.created_at.0));
-        let number = hash.iter().take(16).fold(0, |all, byte| all << 8 | u128::from(*byte));
-        format!("erased-user:{number:032x}").into()
+        format!("erased-user:{}", self.salted_hash(user.as_str())).into()
     }
 }
 

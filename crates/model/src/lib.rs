@@ -38,7 +38,9 @@ pub use actions::{
     condition, entity_action, held_rules, hours, local_limits, rule_lint,
 };
 pub use apis::{access, cell, path, platform, scopes};
-pub use identity::{credential, directory, follower, issuer, provider_session, sign_in};
+pub use identity::{
+    credential, directory, follower, former_user, issuer, provider_session, sign_in,
+};
 pub use places::{labels, place, place_set, reach, selector, tree};
 pub use staff::{
     admin_module, bundles, exclusion, group_sets, memberships, modules, people, permission,

@@ -54,6 +54,8 @@ pub enum Mutation {
     SignIn { org: OrgCode, request: SignInCommand, session: ProviderSession },
     /// Erases a suspended or removed user.
     EraseUser { org: OrgCode, id: UserId },
+    /// Frees the identifiers of the removed user who had this one, apart from their ID.
+    ReadmitUser { org: OrgCode, identifier: Arc<str> },
     /// Changes the permission sets of a user group.
     AssignGroupSets { org: OrgCode, request: AssignGroupSets },
     /// Makes an assignment, and widens its users' own places while it lasts.

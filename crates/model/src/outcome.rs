@@ -238,6 +238,7 @@ codes! {
         /// Nodes may not call this host: no operator has allowed it.
         HostNotAllowed = "host_not_allowed",
         ActionTableInvalid = "action_table_invalid",
+        ApproverConflict = "approver_conflict",
         DirectoryInUse = "directory_in_use",
         DirectoryInvalid = "directory_invalid",
         DirectoryOwned = "directory_owned",
@@ -252,6 +253,7 @@ codes! {
         HoursUnknown = "hours_unknown",
         IdTokenUsed = "id_token_used",
         IdempotencyKeyReused = "idempotency_key_reused",
+        IdentifierRetired = "identifier_retired",
         LimitUnchanged = "limit_unchanged",
         LimitUnlinked = "limit_unlinked",
         MayAssignInvalid = "may_assign_invalid",

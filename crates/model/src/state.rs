@@ -19,6 +19,7 @@ use crate::condition::Date;
 use crate::directory::Directory;
 use crate::effects::EntryId;
 use crate::follower::Extent;
+use crate::former_user::IdentifierHash;
 use crate::hours::Hours;
 use crate::ids::*;
 use crate::issuer::{Issuer, IssuerOptions, SignIn, TokenSubject};
@@ -29,6 +30,7 @@ use crate::schedule::ScheduleId;
 use crate::version::ClusterVersion;
 pub use attachments::external_id_of;
 pub use attachments::{Attachments, Linked};
+pub use authors::Person;
 pub use names::*;
 pub use put::bounds_of;
 pub use records::Records;
@@ -188,6 +190,8 @@ pub struct OrgState {
     pub extent: Option<Arc<Extent>>,
     /// Derived: names of bundles and e-mail addresses of users, by their lookup keys.
     pub names: OrdSet<NameEntry>,
+    /// Derived: the keys in `retired` of the users who had an identifier, and are not readmitted.
+    pub former_identifiers: OrdMap<IdentifierHash, OrdSet<Arc<str>>>,
     /// Derived: members by user group.
     pub group_users: OrdMap<UserGroupId, OrdSet<UserId>>,
     /// Derived: user groups by control.
@@ -261,6 +265,7 @@ impl OrgState {
             records: Records::default(),
             extent: None,
             names: OrdSet::new(),
+            former_identifiers: OrdMap::new(),
             group_users: OrdMap::new(),
             control_groups: OrdMap::new(),
             set_users: OrdMap::new(),

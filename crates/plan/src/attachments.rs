@@ -17,13 +17,13 @@ use bailiwick_model::object::{
 };
 use bailiwick_model::outcome::{Code, Rejection, RejectionCode};
 use bailiwick_model::permission::Actions;
-use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::state::{OrgState, State, external_id_of};
 
 use super::access::{action_tables, limits};
 use super::draft::Draft;
 use super::identity::{directories, issuer_options};
 use super::invariants::Transition;
-use super::staff::{group_sets, may_assign, placed_memberships, temporary_places};
+use super::staff::{former_users, group_sets, may_assign, placed_memberships, temporary_places};
 use super::{labels, org as org_of};
 
 /// Applies an edit to a scratch state, and returns the ID of the attachment. The resulting change
@@ -301,6 +301,8 @@ pub(super) fn validate(org: Transition<'_>, attachment: &Attachment) -> Result<(
         return Err(not_found::attachment_target(target));
     }
 
+    check_not_retired(org, attachment)?;
+
     match &attachment.value {
         AttachmentValue::ExternalId(id) => check_unambiguous(org.new, target, id.as_str()),
         AttachmentValue::ServiceAccount
@@ -313,7 +315,7 @@ pub(super) fn validate(org: Transition<'_>, attachment: &Attachment) -> Result<(
         | AttachmentValue::Modules(_)
         | AttachmentValue::Follower(_)
         | AttachmentValue::FollowerKey(_) => Ok(()),
-        AttachmentValue::IssuerOptions(all) => issuer_options::validate(org.new, all),
+        AttachmentValue::IssuerOptions(all) => issuer_options::validate(org, all),
         AttachmentValue::Directory(directory) => directories::validate(org, target, directory),
         AttachmentValue::Link(link) => {
             directories::validate_link(org, target, link)?;
@@ -330,6 +332,37 @@ pub(super) fn validate(org: Transition<'_>, attachment: &Attachment) -> Result<(
         AttachmentValue::TemporaryPlaces(all) => temporary_places::validate(org, target, all),
         AttachmentValue::ActionTable(table) => action_tables::validate(org, target, table),
         AttachmentValue::SearchRight => check_search_right(org.after, target),
+    }
+}
+
+/// Rejects a new identifier by which a removed user or application was known. Applications may
+/// still store it, and tokens may still carry it.
+fn check_not_retired(org: Transition<'_>, attachment: &Attachment) -> Result<(), Rejection> {
+    let target = &attachment.target;
+    if let Some(id) = external_id_of(attachment)
+        && org.old.attachments.with_external_id(id.as_str()).all(|holder| holder != target)
+        && is_retired_id(org.new, target, id.as_str())
+    {
+        // The outcome is stored, so after an erasure it must not repeat the ID.
+        let message = format!(
+            "the external ID was the ID of a removed {}, and IDs are never reused: choose another",
+            target.kind()
+        );
+        return Err(Rejection::new(RejectionCode::IdRetired, message));
+    }
+
+    let ObjectId::User(_, user) = target else { return Ok(()) };
+    former_users::check_identifiers(org, user, &attachment.identifiers())
+}
+
+/// Whether a text is the ID of a removed object of the target's kind.
+fn is_retired_id(org: &OrgState, target: &ObjectId, text: &str) -> bool {
+    match target {
+        ObjectId::User(..) => org.user_tombstone(text).is_some(),
+        ObjectId::Application(code, _) => {
+            text.parse().is_ok_and(|id| org.is_retired(&ObjectId::Application(code.clone(), id)))
+        }
+        _other => false,
     }
 }
 

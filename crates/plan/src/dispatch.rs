@@ -8,8 +8,8 @@ use super::access::{catalogue, controls, groups, hours, platform, rules, scopes}
 use super::draft::Draft;
 use super::identity::{applications, credential_terms, credentials, issuers, provision, sign_ins};
 use super::staff::{
-    exclusions, group_sets, may_assign, placed_memberships, reassignment, roles, sets, user_groups,
-    users, widening,
+    exclusions, former_users, group_sets, may_assign, placed_memberships, reassignment, roles,
+    sets, user_groups, users, widening,
 };
 use super::workflow::{proposals, reviews, schedules, undo};
 use super::{
@@ -43,6 +43,7 @@ pub(super) fn plan(
         }
         Mutation::SignIn { org, request, session } => sign_ins::plan(draft, org, request, *session),
         Mutation::EraseUser { org, id } => erasure::plan(draft, org, id),
+        Mutation::ReadmitUser { org, identifier } => former_users::readmit(draft, org, identifier),
         Mutation::AssignGroupSets { org, request } => group_sets::assign(draft, org, request),
         Mutation::Rule { org, id, request } => rules::plan(draft, org, id, request, origin),
         Mutation::Hours { org, place, request } => hours::plan(draft, org, place, request),

@@ -10,6 +10,7 @@ use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::state::{OrgState, State};
 
 use super::draft::Draft;
+use super::staff::former_users;
 use super::{Plan, org as org_of, removals};
 
 pub(super) fn plan(draft: &mut Draft<'_>, code: &OrgCode, id: &UserId) -> Result<(), Rejection> {
@@ -49,9 +50,11 @@ pub(super) fn plan(draft: &mut Draft<'_>, code: &OrgCode, id: &UserId) -> Result
 
     // The ID must never be reused, because applications still name the user as the owner of their
     // records.
-    let what = org.org.erased_id(id);
-    let meta = draft.new_meta();
-    draft.put(Object::Tombstone(Arc::new(Tombstone { org: code.clone(), what, meta })));
+    let mut tombstone = Tombstone::new(code.clone(), org.org.erased_id(id), draft.new_meta());
+    if former_users::are_kept(draft.state) {
+        tombstone.former_user = Some(former_users::describe_erased(org, id));
+    }
+    draft.put(Object::Tombstone(Arc::new(tombstone)));
 
     draft.put(erasure.marker(draft.new_meta()));
     draft.erase(erasure);
@@ -60,6 +63,26 @@ pub(super) fn plan(draft: &mut Draft<'_>, code: &OrgCode, id: &UserId) -> Result
          the directory",
     );
     Ok(())
+}
+
+impl Plan {
+    /// Extends the plan of an erasure to the values that `informed` has learned from the audit log.
+    /// `state` is the one on which it was planned. Any other plan stays as it is.
+    pub fn include_earlier_values(&mut self, state: &State, informed: &Redactor) {
+        let Some(erasure) = &mut self.erasure else { return };
+        erasure.include_earlier_values(state, informed);
+
+        // A removal before cluster version 6 has kept no identifiers.
+        let Some(org) = state.orgs.get(&erasure.org) else { return };
+        for change in &mut self.changes {
+            if let Some(Object::Tombstone(tombstone)) = &mut change.after
+                && let Some(former) = &mut Arc::make_mut(tombstone).former_user
+            {
+                let hashes = informed.last_identifiers().map(|text| org.org.hash_identifier(text));
+                former.identifiers.extend(hashes);
+            }
+        }
+    }
 }
 
 /// Turns the plan of an erasure into what every node will apply: the state is redacted first, and

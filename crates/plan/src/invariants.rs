@@ -20,8 +20,8 @@ use bailiwick_model::state::{OrgState, State};
 use super::access::{catalogue, controls, groups, hours, routes, rules, scopes};
 use super::identity::{applications, directories, followers, issuers};
 use super::staff::{
-    administrative_groups, exclusions, group_sets, modules, placed_memberships, roles, sets,
-    user_groups, users,
+    administrative_groups, exclusions, former_users, group_sets, modules, placed_memberships,
+    roles, sets, user_groups, users,
 };
 use super::workflow::proposals;
 use super::{attachments, names, removals, rows};
@@ -228,6 +228,12 @@ impl<'a> Transition<'a> {
             // Only their own mutations make these: undos and policy files refuse them.
             _ if change.marks_erasure() || change.changes_record() => Ok(()),
             (_, Some(Object::Attachment(attachment))) => attachments::validate(self, attachment),
+            // Only a readmission makes this: undos refuse it.
+            (Some(Object::Tombstone(_)), Some(Object::Tombstone(new)))
+                if new.former_user.is_some() =>
+            {
+                Ok(())
+            }
             // An erasure retires a hash of the ID.
             (None, Some(Object::Tombstone(_))) if *erases_user => Ok(()),
             (_, Some(Object::Tombstone(retired))) if !removed_ids.contains(&*retired.what) => {
@@ -292,6 +298,9 @@ impl<'a> Transition<'a> {
             names::check_new(self.old, &self.after.platform, object)?;
         }
         self.check_content(object)?;
+        if let Object::User(user) = object {
+            former_users::check_identifiers(self, &user.id, &user.identifiers())?;
+        }
         attachments::check_identifiers(self.new, object)
     }
 

@@ -34,7 +34,7 @@ mod workflow;
 
 use self::access::{catalogue, limits};
 use self::identity::{credential_terms, credentials, directories, issuer_options, sign_ins};
-use self::staff::{exclusions, placed_memberships, temporary_places};
+use self::staff::{exclusions, former_users, placed_memberships, temporary_places};
 use self::workflow::{deferred, patch, proposals, schedules};
 
 use std::sync::Arc;
@@ -275,6 +275,7 @@ fn complete(
         deferred::fail_distrusted(draft, submission);
     }
 
+    former_users::remember(draft, mutation);
     attachments::record_authors(draft, actor);
     attachments::remove_with_targets(draft);
     attachments::warn_of_effects(draft);

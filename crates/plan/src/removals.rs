@@ -294,8 +294,7 @@ pub(super) fn check_resource_unused(org: &OrgState, id: &ResourceId) -> Result<(
 /// Records that an ID may never be used again.
 pub(super) fn retire(draft: &mut Draft<'_>, id: &ObjectId) {
     if let Some(org) = id.org() {
-        let retired =
-            Tombstone { org: org.clone(), what: id.to_string().into(), meta: draft.new_meta() };
+        let retired = Tombstone::new(org.clone(), id.to_string().into(), draft.new_meta());
         draft.put(Object::Tombstone(Arc::new(retired)));
     }
 }

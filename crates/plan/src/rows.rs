@@ -41,6 +41,11 @@ pub fn faults(state: &State, sent: &Command) -> Vec<RowFault> {
     };
 
     // Callers authorize the outermost organisation, so a wrapper must not lead into another one.
+    if let Mutation::Compound { org, parts, edits } = mutation
+        && sent.org() == Some(org)
+    {
+        return crate::staff::former_users::faults(state, org, parts, edits);
+    }
     let Some(command) = mutation.command().filter(|command| command.org() == sent.org()) else {
         return Vec::new();
     };

@@ -2,6 +2,7 @@
 
 pub(crate) mod administrative_groups;
 pub(crate) mod exclusions;
+pub(crate) mod former_users;
 pub(crate) mod group_sets;
 pub(crate) mod may_assign;
 pub(crate) mod modules;

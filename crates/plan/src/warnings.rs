@@ -21,7 +21,9 @@ use super::identity::{
 };
 use super::invariants::Transition;
 use super::places;
-use super::staff::{exclusions, may_assign, periods, placed_memberships, sets, users};
+use super::staff::{
+    exclusions, former_users, may_assign, periods, placed_memberships, sets, users,
+};
 use super::workflow::proposals;
 use super::{Origin, Plan};
 
@@ -50,7 +52,7 @@ pub(super) fn of_plan(
     // A later part of a compound change can change the same objects again.
     if !matches!(origin, Origin::Part) {
         all.extend(of_changes(state, after, &plan.changes, actor));
-        all.extend(users::warn_of_recreation(state, mutation, &plan.changes));
+        all.extend(former_users::warn_of_recreation(state, mutation, &plan.changes));
     }
     deduplicated(all)
 }

@@ -28,8 +28,7 @@ pub fn credentials_of(state: &State, org: Option<&OrgCode>, person: &str) -> Vec
                 .credentials_of(ObjectId::User(of.clone(), id.clone()))
                 .any(|one| fold(one.label.as_str()) == wanted)
         };
-        let external =
-            state.orgs.get(of).and_then(|it| it.attachments.user_with_external_id(person));
+        let external = state.orgs.get(of).and_then(|it| it.user_by_external_id(person));
         id.as_str() == person
             || external == Some(id)
             || user.map_or_else(labelled, |user| called(user))

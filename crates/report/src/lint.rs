@@ -73,6 +73,8 @@ codes! {
         NameBlank = "name_blank",
         /// Two names can't be told apart.
         NamesAlike = "names_alike",
+        /// A user's external ID is the ID of a removed user, so it names nobody.
+        ExternalIdRetired = "external_id_retired",
         /// An endpoint belongs to no resource, so nobody can be granted access to it.
         EndpointUnmapped = "endpoint_unmapped",
         /// An endpoint names a resource that the catalogue lacks.

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 use bailiwick_decide::authority::visibility::Viewer;
 use bailiwick_decide::names;
-use bailiwick_model::ids::{ObjectId, UserId};
+use bailiwick_model::ids::UserId;
 use bailiwick_model::limits::EXAMPLES_MAX;
 use bailiwick_model::name::fold;
 use bailiwick_model::place::Place;
@@ -63,21 +63,12 @@ impl<'a> Resolver<'a> {
     fn is_taken(&self, id: &str) -> bool {
         let org = self.org;
         match id.split_once(':') {
-            Some(("user", user)) => org.users.contains_key(user) || self.is_retired(user),
+            Some(("user", user)) => {
+                org.users.contains_key(user) || org.user_tombstone(user).is_some()
+            }
             Some(("application", application)) => org.applications.contains_key(application),
             _place => id.parse::<Place>().is_ok_and(|place| place.is_known(org)),
         }
-    }
-
-    fn is_retired(&self, user: &str) -> bool {
-        let Ok(user) = user.parse::<UserId>() else { return false };
-        let org = &self.org.org;
-
-        self.org.retired.contains_key(&org.erased_id(&user))
-            || self
-                .org
-                .retired
-                .contains_key(ObjectId::User(org.org.clone(), user).to_string().as_str())
     }
 
     fn by_other_identifier(&self, prefixes: &[&str], name: &str) -> Vec<String> {

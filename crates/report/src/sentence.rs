@@ -97,6 +97,9 @@ impl Writer<'_> {
                 let users = listed(users, "user", |user| self.name(Kind::User, user));
                 format!("{} {users}", if *active { "resume" } else { "suspend" })
             }
+            Mutation::ReadmitUser { identifier, .. } => {
+                format!("readmit the removed user {identifier}")
+            }
             Mutation::EraseUser { id, .. } => {
                 format!("permanently erase user {}", self.name(Kind::User, id))
             }

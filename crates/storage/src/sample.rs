@@ -7,6 +7,7 @@ use std::sync::Arc;
 use bailiwick_model::access::{Class, Grant, Level, Levels, Narrow};
 use bailiwick_model::command::{Actor, Command, Envelope};
 use bailiwick_model::effects::{AuditHeader, Effects, EntryId, Position, Step, Write};
+use bailiwick_model::former_user::FormerUser;
 use bailiwick_model::ids::*;
 use bailiwick_model::object::*;
 use bailiwick_model::outcome::{AuditRow, Outcome, Recorded, Rejection, RejectionCode};
@@ -305,9 +306,21 @@ pub(crate) fn later() -> Vec<(&'static str, Object)> {
     }
     later.extend(people::objects());
     later.extend(people::credentials());
-    let retired = Tombstone { org: id("acme"), what: "store:north-1".into(), meta: meta() };
+    let retired = Tombstone::new(id("acme"), "store:north-1".into(), meta());
     later.push(("object-retired-v1", Object::Tombstone(Arc::new(retired))));
     later
+}
+
+/// The tombstone of a user whom a directory has deleted. It also pins the hash of an identifier.
+pub(crate) fn removed_user() -> Object {
+    let hashes = objects().into_iter().filter_map(|object| match object {
+        Object::Org(org) => Some(org.hash_identifier("Kit.Weiß@acme.example")),
+        _other => None,
+    });
+    let former_user =
+        Some(FormerUser { identifiers: hashes.collect(), deleted_by: Some(id("okta")) });
+    let tombstone = Tombstone::new(id("acme"), "user:kit".into(), meta());
+    Object::Tombstone(Arc::new(Tombstone { former_user, ..tombstone }))
 }
 
 /// The objects of [`later`], without their names.

@@ -235,7 +235,7 @@ async fn a_change_that_no_message_holds_is_refused_before_it_is_logged() {
     progress.phase("7.7 MB on the wire that are 8.6 in the log");
     // Most bytes are in one text, which is much quicker to decode than many small values.
     let what = "x".repeat(7_500_000).into();
-    let text = Object::Tombstone(Tombstone { org: code(ORG), what, meta: Meta::default() }.into());
+    let text = Object::Tombstone(Tombstone::new(code(ORG), what, Meta::default()).into());
     let mut changes = vec![Delta { before: None, after: None }; 70_000];
     changes.push(Delta { before: None, after: Some(text) });
     let large = Command::Apply { org: code(ORG), changes };

@@ -6,6 +6,7 @@ mod variants;
 
 use bailiwick_policy::command::{Command, GroupRef};
 use bailiwick_policy::ids::ObjectId;
+use bailiwick_policy::mutation::Mutation;
 use futures::executor::block_on;
 
 use super::*;
@@ -70,6 +71,9 @@ fn um_18_users_are_matched_by_email_and_a_retired_id_gets_a_number() {
 
     let target = ObjectId::User(acme(), "bob-x.example".parse().unwrap());
     backend.given(Command::Remove { target, force: true });
+    backend.given(
+        Mutation::ReadmitUser { org: acme(), identifier: "bob@x.example".into() }.into_command(),
+    );
     assert_eq!(import_user("bob@x.example"), [""; 0]);
     assert_eq!(ids(), ["ada", "bob-x-example", "bob-x.example-2"]);
 }

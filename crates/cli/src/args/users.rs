@@ -172,6 +172,16 @@ pub enum UserVerb {
         /// User, by ID, external ID or email address
         id: String,
     },
+    /// Let a removed or erased person become a user again, under a new ID
+    ///
+    /// Until then, imports and syncs skip their rows, and no user can get their email address or
+    /// external ID.
+    #[command(after_help = "Example:\n  bailiwick --dev user readmit bob@harbour.example")]
+    Readmit {
+        /// The ID, email address or external ID that the user had
+        #[arg(value_name = "NAME")]
+        identifier: String,
+    },
     /// Manage a user's permission sets and the places at which they apply
     #[command(subcommand, arg_required_else_help = true)]
     Sets(SetsVerb),

@@ -8,6 +8,7 @@ use bailiwick_policy::codec::Compound;
 use bailiwick_policy::command::{Command, Field, PutMode, UserRow, Verb};
 use bailiwick_policy::ids::{ObjectId, OrgCode, UserId};
 use bailiwick_policy::limits::COMPOUND_PARTS_MAX;
+use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::{AttachmentValue, Profile};
 use bailiwick_policy::permission::Permission;
 use bailiwick_policy::place::Place;
@@ -104,6 +105,10 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a UserVerb) -> Action
         }),
         UserVerb::Erase { id } => Action::command(async {
             erase::command(context, context.names().user(id).await?).await
+        }),
+        UserVerb::Readmit { identifier } => Action::command(async {
+            let identifier = identifier.trim().into();
+            Ok(Mutation::ReadmitUser { org: context.org().await?, identifier }.into_command())
         }),
         UserVerb::Sets(verb) => Action::commands(match verb {
             SetsVerb::Set(args) => assign_sets(context, Verb::Set, args, None),

@@ -332,7 +332,7 @@ fn user(verb: &UserVerb) -> Option<String> {
         // A command that generates a secret refuses `--request-id`.
         UserVerb::Invite { .. } => return None,
         // The key would put an unsalted hash of the user's ID into the request ID.
-        UserVerb::Erase { .. } => return None,
+        UserVerb::Erase { .. } | UserVerb::Readmit { .. } => return None,
         UserVerb::Move { ids, from_place: None, to_place } => {
             record!("Move", "ids": ids, "to": to_place)
         }

@@ -116,7 +116,7 @@ fn a_command_shows_the_flags_of_a_change_if_one_of_its_examples_accepts_them() {
             }
             ["review" | "undo", ..]
             | ["access-group", "break-glass" | "end-break-glass"]
-            | ["user", "erase"]
+            | ["user", "erase" | "readmit"]
             | ["credential", "create", ..] => accepted[2] = false,
             _ => {}
         }

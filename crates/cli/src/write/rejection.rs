@@ -82,6 +82,7 @@ fn remedy(code: &str) -> Option<&'static str> {
              `bailiwick proposal approve`",
         ),
         "proposal_unknown" => Some("run `bailiwick proposal list` to list pending proposals"),
+        "identifier_retired" => Some("run `bailiwick user readmit` with that value"),
         "self_approval" => Some("to cancel your own proposal, run `bailiwick proposal withdraw`"),
         "approvers_required" => Some(
             "add another owner with `bailiwick user edit USER --type owner`, then invite them to \

@@ -106,6 +106,7 @@ pub(crate) fn requirements<'a>(org: &'a OrgState, mutation: &'a Mutation) -> Req
         Mutation::Apply { .. }
         | Mutation::SetUsersActive { active: true, .. }
         | Mutation::EraseUser { .. }
+        | Mutation::ReadmitUser { .. }
         | Mutation::Rule { .. }
         | Mutation::Hours { .. }
         | Mutation::MayAssign { .. } => Requirements::Owner,

@@ -483,6 +483,13 @@ pub fn reduced(state: &State, viewer: &Viewer) -> Option<State> {
         other => sees(rights, &other.id()),
     };
     shown.objects().filter(is_visible).for_each(|object| seen.put(&object));
+
+    // An admin's import skips removed users too. Creating such a user would reveal as much.
+    if rights.is_admin()
+        && let Some(org) = seen.orgs.get_mut(&rights.org.org.org)
+    {
+        Arc::make_mut(org).former_identifiers = rights.org.former_identifiers.clone();
+    }
     Some(seen)
 }
 

@@ -62,6 +62,9 @@ pub(super) enum Wrapped {
     Hours { place: Place, request: HoursCommand },
     PlaceMembers(PlaceMembers),
     MayAssign(EditMayAssign),
+    ReadmitUser {
+        identifier: Arc<str>,
+    },
 }
 
 /// Builds the command for a [`Mutation::Compound`] from other commands.
@@ -133,6 +136,7 @@ impl Mutation {
                 (org, Wrapped::SignInWithSession { request, session })
             }
             Self::EraseUser { org, id } => (org, Wrapped::EraseUser { id }),
+            Self::ReadmitUser { org, identifier } => (org, Wrapped::ReadmitUser { identifier }),
             Self::AssignGroupSets { org, request } => (org, Wrapped::AssignGroupSets(request)),
             Self::Widen { org, request } => (org, Wrapped::Widen(request)),
             Self::Reassign { org, request } => (org, Wrapped::Reassign(request)),
@@ -280,6 +284,7 @@ impl Decoder {
                 Mutation::SignIn { org, request, session }
             }
             Wrapped::EraseUser { id } => Mutation::EraseUser { org, id },
+            Wrapped::ReadmitUser { identifier } => Mutation::ReadmitUser { org, identifier },
             Wrapped::AssignGroupSets(request) => Mutation::AssignGroupSets { org, request },
             Wrapped::Widen(request) => Mutation::Widen { org, request },
             Wrapped::Reassign(request) => Mutation::Reassign { org, request },

@@ -152,5 +152,5 @@ pub(super) fn with_value(key: String, value: &impl Serialize) -> String {
 }
 
 pub(super) fn tombstone(org: &OrgCode, what: String, meta: &Meta) -> Arc<Tombstone> {
-    Arc::new(Tombstone { org: org.clone(), what: what.into(), meta: meta.clone() })
+    Arc::new(Tombstone::new(org.clone(), what.into(), meta.clone()))
 }

@@ -28,6 +28,7 @@ impl Redactor {
             let original = extended.clone();
             match &mut extended {
                 Wrapped::EraseUser { id } => self.user_id(id),
+                Wrapped::ReadmitUser { identifier } => self.text(identifier),
                 Wrapped::Widen(Widening::Sets { user, .. } | Widening::Roles { user, .. }) => {
                     self.user_id(user)
                 }

@@ -223,6 +223,7 @@ const COMMANDS: &[(&str, &str)] = &[
     ),
     (EXTENDED, r#"{"may_assign":{"group":"G","verb":"add","targets":["H"]}}"#),
     (EXTENDED, r#"{"erase_user":{"id":"ann"}}"#),
+    (EXTENDED, r#"{"readmit_user":{"identifier":"ann@acme.example"}}"#),
     (EXTENDED, r#"{"assign_group_sets":{"group":"g","verb":"add","sets":[]}}"#),
     (
         EXTENDED,

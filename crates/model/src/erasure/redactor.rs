@@ -41,6 +41,9 @@ pub struct Redactor {
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     shared_labels: BTreeSet<Name>,
     terms: Terms,
+    /// The identifiers that the user had when they were removed. Only the leader reads them.
+    #[serde(skip)]
+    last_identifiers: BTreeSet<String>,
 }
 
 impl Redactor {
@@ -54,6 +57,7 @@ impl Redactor {
             author_labels: BTreeSet::new(),
             shared_labels: BTreeSet::new(),
             terms: Terms::default(),
+            last_identifiers: BTreeSet::new(),
         };
         redactor.terms.add(user.as_str());
         for object in redactor.sources().iter().filter_map(|id| state.get(id)) {
@@ -95,6 +99,21 @@ impl Redactor {
         let objects =
             row.changes.iter().flat_map(|change| change.before.iter().chain(&change.after));
         objects.for_each(|object| self.learn(object));
+
+        let removals = row.changes.iter().filter(|change| change.after.is_none());
+        let removed: Vec<&Object> = removals
+            .filter_map(|change| change.before.as_ref())
+            .filter(|object| self.is_user_id(&object.id().subject()))
+            .collect();
+        if removed.iter().any(|object| matches!(object, Object::User(_))) {
+            let identifiers = removed.into_iter().flat_map(Object::identifiers);
+            self.last_identifiers = identifiers.map(|(_, text)| text.to_owned()).collect();
+        }
+    }
+
+    /// The user's identifiers in the entry that removed them, if [`Self::learn_from`] has seen it.
+    pub fn last_identifiers(&self) -> impl Iterator<Item = &str> {
+        self.last_identifiers.iter().map(String::as_str)
     }
 
     /// This redactor with the terms of another one for the same user. Returns `None` if that adds
@@ -250,7 +269,10 @@ impl Redactor {
                 self.credential(id, label, kind, secret);
             }
             Object::Tombstone(it) if self.is_label(&it.what) => {
-                Arc::make_mut(it).what = self.pseudonym_label();
+                let tombstone = Arc::make_mut(it);
+                tombstone.what = self.pseudonym_label();
+                // The tombstone of the hashed ID takes this over.
+                tombstone.former_user = None;
             }
             Object::Attachment(it) => {
                 let Attachment { target, value, .. } = Arc::make_mut(it);

@@ -133,6 +133,15 @@ impl Mutation {
                 nesting: Nesting::Proposal,
                 edit: Edit::Exact,
             },
+            Self::ReadmitUser { org, .. } => Operation {
+                name: "user readmit",
+                org: Some(org),
+                sender: Sender::Administrator,
+                urgency: Urgency::Ordinary,
+                approval: Approval::Required,
+                nesting: Nesting::Proposal,
+                edit: Edit::Exact,
+            },
             Self::AssignGroupSets { org, request } => Operation {
                 name: "user-group sets",
                 org: Some(org),
@@ -225,6 +234,7 @@ impl Mutation {
             | Self::SetUsersActive { active: true, .. }
             | Self::SignIn { .. }
             | Self::EraseUser { .. }
+            | Self::ReadmitUser { .. }
             | Self::AssignGroupSets { .. }
             | Self::Widen { .. }
             | Self::Reassign { .. }
@@ -269,6 +279,7 @@ impl Mutation {
             | Self::Provision { .. }
             | Self::SignIn { .. }
             | Self::EraseUser { .. }
+            | Self::ReadmitUser { .. }
             | Self::Schedule { .. }
             | Self::CancelSchedule { .. }
             | Self::RunSchedule { .. }

@@ -55,6 +55,7 @@ fn of_mutation(state: &State, mutation: &Mutation) -> Urgency {
         | Mutation::SetUsersActive { .. }
         | Mutation::SignIn { .. }
         | Mutation::EraseUser { .. }
+        | Mutation::ReadmitUser { .. }
         | Mutation::AssignGroupSets { .. }
         | Mutation::Widen { .. }
         | Mutation::Reassign { .. }

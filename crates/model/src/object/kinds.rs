@@ -8,6 +8,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::access::{Class, Grant, Level, Levels};
+use crate::former_user::FormerUser;
 use crate::ids::*;
 use crate::name::{Name, abbreviate};
 pub use crate::people::*;
@@ -443,6 +444,15 @@ pub struct Tombstone {
     /// The id, as `kind:id`.
     pub what: Arc<str>,
     pub meta: Meta,
+    /// Set for a user who was removed, erased or readmitted from cluster version 6 on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub former_user: Option<FormerUser>,
+}
+
+impl Tombstone {
+    pub fn new(org: OrgCode, what: Arc<str>, meta: Meta) -> Self {
+        Self { org, what, meta, former_user: None }
+    }
 }
 
 pub(crate) fn is_unset(flag: &bool) -> bool {

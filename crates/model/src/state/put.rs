@@ -95,6 +95,23 @@ pub(super) fn leave<K: Ord + Clone, V: Ord + Clone>(
     }
 }
 
+impl OrgState {
+    fn put_tombstone(&mut self, tombstone: &Arc<Tombstone>) {
+        self.remove_tombstone(&tombstone.what);
+        for hash in tombstone.former_user.iter().flat_map(|former| &former.identifiers) {
+            join(&mut self.former_identifiers, hash, &tombstone.what);
+        }
+        self.retired.insert(tombstone.what.clone(), tombstone.clone());
+    }
+
+    fn remove_tombstone(&mut self, what: &str) {
+        let Some(old) = self.retired.remove(what) else { return };
+        for hash in old.former_user.iter().flat_map(|former| &former.identifiers) {
+            leave(&mut self.former_identifiers, hash, &old.what);
+        }
+    }
+}
+
 impl State {
     /// Applies one change. All policy changes go through this function. It can't fail, and applying
     /// a change twice is the same as once.
@@ -136,9 +153,7 @@ impl State {
                 org.groups.insert(o.id.clone(), o.clone());
             }),
             Object::User(o) => self.in_org(&o.org, |org| org.put_user(o)),
-            Object::Tombstone(o) => self.in_org(&o.org, |org| {
-                org.retired.insert(o.what.clone(), o.clone());
-            }),
+            Object::Tombstone(o) => self.in_org(&o.org, |org| org.put_tombstone(o)),
             Object::Attachment(o) => self.in_org(&o.org, |org| org.attachments.put(o.clone())),
             Object::Rule(o) => self.in_org(&o.org, |org| org.rules.put(o)),
             Object::Hours(o) => self.in_org(&o.org, |org| {
@@ -225,7 +240,7 @@ impl State {
                 org.users.remove(id);
             }),
             ObjectId::Retired(org, _) => match id.classify() {
-                IdKind::Tombstone(what) => self.in_org(org, |org| _ = org.retired.remove(&what)),
+                IdKind::Tombstone(what) => self.in_org(org, |org| org.remove_tombstone(&what)),
                 IdKind::Attachment(kind, target) => {
                     self.in_org(org, |org| org.attachments.remove(&target, kind))
                 }

@@ -72,7 +72,7 @@ pub(super) fn user(
     if flag(claims, &format!("{claim}_verified")) == Some(false) {
         return Err(format!("the issuer has not verified the token's `{claim}` claim"));
     }
-    let by_external_id = org.attachments.user_with_external_id(&name).map(|id| id.as_str());
+    let by_external_id = org.user_by_external_id(&name).map(|id| id.as_str());
     if !name.contains('@') {
         // An issuer may accept any text as an address, which must not pass for a user ID.
         if is_email_claim(claim) {

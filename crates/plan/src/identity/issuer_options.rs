@@ -14,6 +14,7 @@ use bailiwick_model::state::{OrgState, State};
 
 use super::issuers::is_text;
 use crate::draft::Draft;
+use crate::invariants::Transition;
 
 /// Updates the options of an issuer that the draft adds or replaces.
 pub(crate) fn initialise(draft: &mut Draft<'_>, org: &OrgState, issuer: &Issuer) {
@@ -68,14 +69,17 @@ pub(crate) fn follow_issuers(draft: &mut Draft<'_>) {
 }
 
 /// Validates the options of an organisation against its issuers.
-pub(crate) fn validate(org: &OrgState, all: &OptionsByIssuer) -> Result<(), Rejection> {
+pub(crate) fn validate(org: Transition<'_>, all: &OptionsByIssuer) -> Result<(), Rejection> {
     let invalid = |message: String| Err(Rejection::new(RejectionCode::IssuerInvalid, message));
     if all.is_empty() {
         return invalid("empty issuer options are not stored: clear them instead".to_owned());
     }
     for (id, options) in all {
-        let issuer = org.issuer(id).ok_or_else(|| not_found::issuer(id))?;
-        if let Some(why) = fault(issuer, options).or_else(|| shared_client(org, issuer)) {
+        let issuer = org.new.issuer(id).ok_or_else(|| not_found::issuer(id))?;
+        let why = fault(issuer, options)
+            .or_else(|| shared_client(org.new, issuer))
+            .or_else(|| newly_exposed_client(org, issuer));
+        if let Some(why) = why {
             return invalid(format!("issuer `{id}`: {why}"));
         }
     }
@@ -99,7 +103,7 @@ pub(crate) fn warnings(before: &State, after: &State, changes: &[Delta]) -> Vec<
             let new_options = new.issuer_options(&issuer.id);
             if old.issuer(&issuer.id) != Some(issuer) || old_options != new_options {
                 warnings.extend(email_warning(issuer, new_options));
-                warnings.extend(sign_in_warnings(issuer, old_options, new_options));
+                warnings.extend(sign_in_warning(issuer, old_options, new_options));
             }
         }
     }
@@ -125,24 +129,17 @@ fn email_warning(issuer: &Issuer, options: &IssuerOptions) -> Option<String> {
     })
 }
 
-fn sign_in_warnings(issuer: &Issuer, old: &IssuerOptions, new: &IssuerOptions) -> Vec<String> {
+fn sign_in_warning(issuer: &Issuer, old: &IssuerOptions, new: &IssuerOptions) -> Option<String> {
     let id = &issuer.id;
     let Some(SignIn { client_id, .. }) = &new.sign_in else {
         let ended = format!("users can no longer sign in through issuer `{id}`");
-        return Vec::from_iter(old.sign_in.is_some().then_some(ended));
+        return old.sign_in.is_some().then_some(ended);
     };
 
-    let mut warnings = vec![format!(
+    Some(format!(
         "anyone holding an ID token from issuer `{id}` for client `{client_id}` can sign in to \
          Bailiwick as its user, with that user's administrative rights"
-    )];
-    if issuer.audiences.contains(client_id) {
-        warnings.push(format!(
-            "`{client_id}` is also an audience at gateways, so an API that receives a user's token \
-             may be able to sign in as that user: register a separate client for sign-in"
-        ));
-    }
-    warnings
+    ))
 }
 
 /// The ID under which an organisation's issuer options are stored.
@@ -195,6 +192,27 @@ fn fault(issuer: &Issuer, options: &IssuerOptions) -> Option<String> {
     let scopes = options.sign_in.as_ref()?.scopes.len();
     (scopes > ISSUER_LIST_MAX)
         .then(|| format!("too many sign-in scopes ({scopes}): the maximum is {ISSUER_LIST_MAX}"))
+}
+
+/// Describes a sign-in client that the change makes an audience at gateways too.
+fn newly_exposed_client(org: Transition<'_>, issuer: &Issuer) -> Option<String> {
+    let client = exposed_client(org.new, issuer)?;
+    let stored = org.old.issuer(&issuer.id).filter(|old| old.issuer == issuer.issuer);
+    if stored.and_then(|old| exposed_client(org.old, old)) == Some(client) {
+        return None;
+    }
+
+    Some(format!(
+        "the sign-in client `{client}` is also an audience at gateways, so an API that receives a \
+         user's token could sign in as that user: register a separate client for sign-in"
+    ))
+}
+
+/// The sign-in client of an issuer, if gateways accept the provider's tokens for that client.
+fn exposed_client<'a>(org: &'a OrgState, issuer: &Issuer) -> Option<&'a str> {
+    let client = &org.issuer_options(&issuer.id).sign_in.as_ref()?.client_id;
+    let mut of_provider = org.issuers().iter().filter(|other| other.issuer == issuer.issuer);
+    of_provider.any(|other| other.audiences.contains(client)).then_some(&**client)
 }
 
 /// An ID token must belong to one issuer, or it could identify two users.

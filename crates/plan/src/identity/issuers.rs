@@ -64,7 +64,7 @@ pub(crate) fn validate(org: Transition<'_>, settings: &Settings) -> Result<(), R
     }
 
     let options = org.new.attachments.issuer_options(&settings.org);
-    options.map_or(Ok(()), |all| issuer_options::validate(org.new, all))
+    options.map_or(Ok(()), |all| issuer_options::validate(org, all))
 }
 
 fn check_sorted(issuers: &[Issuer]) -> Result<(), Rejection> {

@@ -20,7 +20,6 @@ use super::temporary_places;
 use crate::draft::Draft;
 use crate::identity::credentials;
 use crate::invariants::Transition;
-use crate::objects::list_items;
 use crate::{org as org_of, rows};
 
 /// Creates, edits or imports users. Either all rows are applied, or none.
@@ -111,39 +110,6 @@ pub(crate) fn remove(draft: &mut Draft<'_>, org: &OrgCode, id: &UserId) -> Resul
         revoke(draft, credential);
     }
     Ok(())
-}
-
-/// Warns that a file can bring removed users back. Only their IDs are retired, and a row that has
-/// another ID, or none, is a new person to an import.
-pub(crate) fn warn_of_recreation(
-    state: &State,
-    mutation: &Mutation,
-    changes: &[Delta],
-) -> Option<Arc<str>> {
-    // An undo only reverses a creation, and an approval has the warnings of its change.
-    if matches!(mutation, Mutation::Basic(Command::Revert { .. } | Command::Approve { .. })) {
-        return None;
-    }
-
-    let mut removed = Vec::new();
-    for change in changes {
-        let (Some(Object::User(user)), None) = (&change.before, &change.after) else { continue };
-        let id = ObjectId::User(user.org.clone(), user.id.clone());
-        let has_external_id = state.orgs.get(&user.org)?.attachments.external_id(&id).is_some();
-        if user.more().email.is_some() || has_external_id {
-            removed.push(id);
-        }
-    }
-
-    // An erasure's audit entry must not identify its user.
-    let is_erasure = matches!(mutation, Mutation::EraseUser { .. });
-    let who = if is_erasure { "this user".to_owned() } else { list_items(&removed) };
-    let warning = format!(
-        "an import or a sync can create {who} again under another ID, if its file still lists their \
-         email address or external ID: delete their rows first, or suspend users instead of \
-         removing them"
-    );
-    (!removed.is_empty()).then(|| warning.into())
 }
 
 /// Checks that users whose creation is undone have no valid credentials (UM-1).

@@ -4,6 +4,7 @@
 //! A command is planned when it is proposed, so that its proposer learns at once if it would be
 //! refused. `deferred` plans it again when it is approved.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bailiwick_decide::authority::authorize;
@@ -17,7 +18,7 @@ use bailiwick_model::not_found;
 use bailiwick_model::object::*;
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::Bounds;
-use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::state::{OrgState, Person, State};
 
 use super::deferred::{self, Pending};
 use super::{patch, requests, schedules};
@@ -113,24 +114,102 @@ pub(crate) fn warn_of_too_few_approvers(
     Some(warning.into())
 }
 
-/// Counts the owners who can sign in, up to the two that approval needs.
+/// Counts the owners who can sign in, up to the two that approval needs. Owners who cannot approve
+/// each other's changes count as one.
 fn count_approvers(state: &State, org: &OrgCode) -> usize {
-    state.orgs.get(org).map_or(0, |org| state.owners_who_sign_in(org).take(2).count())
+    let Some(org) = state.orgs.get(org) else { return 0 };
+
+    let mut found: Vec<BTreeSet<Person<'_>>> = Vec::new();
+    for owner in state.owners_who_sign_in(org) {
+        let holder = ObjectId::User(owner.org.clone(), owner.id.clone());
+        let sign_ins = state.credentials_of(holder.clone()).filter(|it| state.is_refreshable(it));
+        for credential in state.valid_credentials_of(holder).chain(sign_ins) {
+            let approvers = possible_approvers(state, credential);
+            if found.iter().any(|others| others.is_disjoint(&approvers)) {
+                return 2;
+            }
+            found.push(approvers);
+        }
+    }
+    found.len().min(1)
+}
+
+/// Everyone who counts as the proposer of a change.
+fn possible_proposers<'a>(state: &'a State, proposal: &Proposal) -> BTreeSet<Person<'a>> {
+    // Without required approval, the creator of a key can make the change alone anyway. An approved
+    // schedule, however, still runs once approval is required.
+    let needs_two = state.orgs.get(&proposal.org).is_some_and(|org| org.approval_required())
+        || matches!(Mutation::from(proposal), Mutation::Schedule { .. });
+    // A request carries no authority: it becomes its approver's proposal.
+    if !needs_two || Pending::Proposal(proposal).is_request(state) {
+        return BTreeSet::new();
+    }
+
+    state.credentials.get(&proposal.maker).map(|it| state.possible_holders(it)).unwrap_or_default()
+}
+
+/// Everyone who counts as the approver when a credential approves. An operator who has created a
+/// user's credential does not, because operators create the first credentials of every organisation.
+fn possible_approvers<'a>(state: &'a State, credential: &'a Credential) -> BTreeSet<Person<'a>> {
+    let mut people = state.possible_holders(credential);
+    if credential.person() != Some(Person::Operator) {
+        people.remove(&Person::Operator);
+    }
+    people
+}
+
+/// Refuses an approval if one person may hold both its credential and the proposal's.
+fn check_second_person(
+    state: &State,
+    proposal: &Proposal,
+    approver: &Viewer,
+) -> Result<(), Rejection> {
+    let Some(credential) = state.credentials.get(&approver.credential) else { return Ok(()) };
+    let proposers = possible_proposers(state, proposal);
+    if proposers.is_disjoint(&possible_approvers(state, credential)) {
+        return Ok(());
+    }
+
+    let maker = &proposal.maker;
+    let message = if credential.person().is_some_and(|person| proposers.contains(&person)) {
+        format!(
+            "this change was proposed with credential `{maker}`, which you created, directly or \
+             through another credential, so you count as its proposer: ask someone else to \
+             approve it"
+        )
+    } else {
+        format!(
+            "a creator of your credential `{}` holds or created `{maker}`, which proposed this \
+             change, so one person could be using both: ask someone else to approve it, or have \
+             another owner or a platform operator invite you",
+            credential.id
+        )
+    };
+    Err(Rejection::new(RejectionCode::ApproverConflict, message))
 }
 
 /// Checks that at least two owners can sign in, so that they can approve each other's changes.
 /// Applies when an org begins to require approval.
 pub(crate) fn check_two_approvers(state: &State, org: &OrgState) -> Result<(), Rejection> {
     let code = &org.org.org;
-    let owners = state.owners_who_sign_in(org).take(2).count();
-    if owners >= 2 {
+    if count_approvers(state, code) >= 2 {
         return Ok(());
     }
-    let message = format!(
-        "organisation `{code}` has {} active owner with a credential, but approval requires two: \
-         add and invite another owner first",
-        if owners == 0 { "no" } else { "one" }
-    );
+
+    let owners = state.owners_who_sign_in(org).take(2).count();
+    let message = if owners >= 2 {
+        format!(
+            "the owners of organisation `{code}` count as one person, because one created the \
+             credentials of another, but approval requires two: invite that owner, and have them \
+             sign in first"
+        )
+    } else {
+        format!(
+            "organisation `{code}` has {} active owner with a credential, but approval requires \
+             two: add and invite another owner first",
+            if owners == 0 { "no" } else { "one" }
+        )
+    };
     Err(Rejection::new(RejectionCode::ApproversRequired, message))
 }
 
@@ -253,6 +332,7 @@ pub(crate) fn approve(
         return Err(self_approval(&proposal, "ask someone else to approve it, or withdraw it"));
     }
     check_is_person(draft.state, &reviewer)?;
+    check_second_person(draft.state, &proposal, &reviewer)?;
 
     let state = draft.state;
     let pending = Pending::Proposal(&proposal);
@@ -348,9 +428,13 @@ fn check_may_decline(
     Err(Rejection::new(refusal.code, message))
 }
 
-/// Whether a user who sees a proposal should be asked to decide on it. Owners always are, since
-/// they can at least decline it.
+/// Whether a user who sees a proposal should be asked to decide on it. Owners are, since they
+/// can at least decline it, unless they count as its proposer.
 pub fn could_decide(state: &State, proposal: &Proposal, user: &User, now: Tick) -> bool {
+    if possible_proposers(state, proposal).contains(&Person::User(user.id.as_str())) {
+        return false;
+    }
+
     let pending = Pending::Proposal(proposal);
     let is_large =
         pending.intent(state).is_some_and(|intent| intent.objects.len() > CHECKED_OBJECTS_MAX);

@@ -211,6 +211,13 @@ fn warn_of_unrestored(draft: &mut Draft<'_>, org: &OrgCode, of: Revision, change
     }
 }
 
+/// Whether a change edits what is kept of a removed user, or supplies it.
+fn writes_former_user(change: &Delta) -> bool {
+    let has_it =
+        |object: &Object| matches!(object, Object::Tombstone(it) if it.former_user.is_some());
+    change.after.is_some() && change.before.iter().chain(&change.after).any(has_it)
+}
+
 /// Refuses an inverted change that no undo may make.
 fn undoable(of: Revision, change: &Delta) -> Result<(), Rejection> {
     let refuse = |why: &str| {
@@ -234,6 +241,9 @@ fn undoable(of: Revision, change: &Delta) -> Result<(), Rejection> {
             refuse("pruned entries cannot be restored; change the period with `audit retention`")
         }
         Some(Object::Erasure(_)) => refuse("an erasure is permanent"),
+        Some(Object::Tombstone(_)) if writes_former_user(change) => {
+            refuse("a readmission is permanent; suspend or remove the new user instead")
+        }
         Some(Object::Record(_)) => {
             refuse("it changes only a schedule or a review; use their own commands")
         }

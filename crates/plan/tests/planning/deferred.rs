@@ -150,8 +150,8 @@ fn a_schedule_depends_on_its_approver() {
     assert_names(&world.ok(revoke("acme-bob")), &format!("schedule:{id}"));
     assert_eq!(stored(&world, id).status, ScheduleStatus::Failed);
 
-    let proposal = demoted.proposed("acme-ann", retyped("bob", UserType::Standard));
-    assert_names(&demoted.ok_as(operator(), approve(proposal)), &format!("schedule:{id}"));
+    let proposal = demoted.proposed("operator-1", retyped("bob", UserType::Standard));
+    assert_names(&demoted.ok_as(by("acme-ann"), approve(proposal)), &format!("schedule:{id}"));
     assert!(run(&mut demoted, id).row.is_none() && demoted.acme_state().approval_required());
 }
 

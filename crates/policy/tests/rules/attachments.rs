@@ -241,7 +241,7 @@ fn a_malformed_record_is_not_stored() {
     let mut world = two_owners();
     let created = world.ok_row(identify(user_id("sam"), "x")).changes.remove(0).after;
     let forged = |what: String| {
-        let record = Tombstone { org: id("acme"), what: what.into(), meta: Meta::default() };
+        let record = Tombstone::new(id("acme"), what.into(), Meta::default());
         Delta { before: created.clone(), after: Some(Object::Tombstone(Arc::new(record))) }
     };
     for value in ["{", r#"{ "external_id": "y" }"#, r#""service_account""#] {

@@ -106,7 +106,7 @@ fn um_28_the_values_of_a_removed_user_are_erased_from_the_state() {
     let request = envelope(request(now, 1_000_000), operator(), now, erase("jzeb"));
     let executed = execute_with(&mut world.state, &request, |state, request, now| {
         let mut planned = plan_submission(state, request, now)?;
-        planned.erasure.as_mut().expect("an erasure").include_earlier_values(state, &informed);
+        planned.include_earlier_values(state, &informed);
         Ok(planned)
     });
     let step = executed.step(&world.state);

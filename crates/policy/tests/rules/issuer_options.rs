@@ -91,13 +91,30 @@ fn an_edit_keeps_the_options_that_it_omits_and_warns_only_of_the_result() {
     let mut world = two_owners();
     let done = world.ok(put_with(issuer("login"), vouched()));
     assert_eq!((count(&done, "vouches"), count(&done, "is refused unless")), (1, 0));
-    let done = world.ok(put_with(issuer("login"), client("api")));
-    assert_eq!(count(&done, "also an audience at gateways"), 1);
+    world.ok(put_with(issuer("login"), client("cli")));
     world.ok(put(Issuer { leeway_s: 5, ..issuer("login") }));
     let IssuerOptions { email_verification, sign_in, .. } = options(&world, "login");
     let scopes = DEFAULT_SIGN_IN_SCOPES.map(Into::into).into();
     assert_eq!(email_verification, Vouched);
-    assert_eq!(sign_in, Some(SignIn { client_id: "api".into(), scopes }));
+    assert_eq!(sign_in, Some(SignIn { client_id: "cli".into(), scopes }));
+}
+
+#[test]
+fn a_sign_in_client_cannot_become_an_audience_at_gateways() {
+    let mut world = two_owners();
+    world.ok(put_with(issuer("login"), client("cli")));
+    let for_cli = |name| Issuer { id: id(name), audiences: vec!["cli".into()], ..issuer("login") };
+
+    let as_client = put_with(issuer("login"), client("api"));
+    for command in [as_client, put(for_cli("login")), put(for_cli("second"))] {
+        let rejection = world.rejection(command);
+        assert!(rejection.message.contains("also an audience at gateways"), "{rejection}");
+    }
+
+    let mut stored = world.acme_state().settings.as_deref().cloned().expect("settings");
+    stored.issuers = vec![for_cli("login")];
+    world.state.put(&bailiwick_policy::object::Object::Settings(stored.into()));
+    assert!(world.ok(put(Issuer { leeway_s: 5, ..for_cli("login") })).changed);
 }
 
 #[test]

@@ -1,14 +1,13 @@
-//! Finds names that couldn't be given any more. They are older than the rules, and still work
-//! (AG-9).
+//! Finds names that couldn't be given any more, because they are older than the rules (AG-9).
 
+use bailiwick_model::ids::ObjectId;
 use bailiwick_model::name::{confusable, is_visible};
 use bailiwick_model::report::lint::Finding;
-use bailiwick_model::state::{EMAIL, NameEntry, OrgState, shown_name};
+use bailiwick_model::state::{EMAIL, NameEntry, OrgState, external_id_of, shown_name};
 
 use super::{LintCode, finding};
 
-/// Returns findings about names without visible characters, and about names that can't be told
-/// apart.
+/// Returns findings about names that are invisible, can't be told apart, or name nobody.
 pub fn names(org: &OrgState) -> Vec<Finding> {
     let blank = |object: &_| shown_name(object).is_some_and(|name| !is_visible(name.as_str()));
     let blank = org.objects().filter(blank).map(|object| {
@@ -42,5 +41,19 @@ pub fn names(org: &OrgState) -> Vec<Finding> {
 
     alike.sort_by(|one, two| one.place.cmp(&two.place));
     alike.dedup();
-    blank.chain(alike).collect()
+    blank.chain(alike).chain(retired_external_ids(org)).collect()
+}
+
+fn retired_external_ids(org: &OrgState) -> impl Iterator<Item = Finding> {
+    let of_users = org.attachments.iter().filter(|it| matches!(it.target, ObjectId::User(..)));
+    of_users.filter_map(move |attachment| {
+        let id = external_id_of(attachment)?;
+        org.user_tombstone(id.as_str())?;
+
+        let text = format!(
+            "the external ID `{id}` was the ID of a removed user, so requests and tokens that use \
+             it name nobody: give the user another one"
+        );
+        Some(finding(LintCode::ExternalIdRetired, attachment.target.to_string(), text))
+    })
 }

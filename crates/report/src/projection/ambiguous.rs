@@ -11,12 +11,17 @@ use bailiwick_model::state::{OrgState, external_id_of};
 
 pub(super) fn of_user<'a>(org: &'a OrgState, user: &'a User) -> Vec<&'a str> {
     let mut own = external_ids(org, &ObjectId::User(user.org.clone(), user.id.clone()));
+    // A copy has no tombstones, so it cannot tell that a removed user had one of these as their ID.
+    let mut shared = own.clone();
+    shared.retain(|name| org.user_tombstone(name).is_some());
+
     own.push(user.id.as_str());
     own.extend(user.more().email.as_deref());
 
     let mut spellings: Vec<String> = own.iter().map(|name| format!("user:{name}")).collect();
     spellings.extend(own.into_iter().map(str::to_owned));
-    shared_names(org, Subject::User(user.id.as_str()), &spellings)
+    shared.extend(shared_names(org, Subject::User(user.id.as_str()), &spellings));
+    shared
 }
 
 pub(super) fn of_application<'a>(org: &'a OrgState, application: &'a Application) -> Vec<&'a str> {

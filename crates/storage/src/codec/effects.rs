@@ -230,7 +230,7 @@ mod tests {
     fn an_attachment_with_an_unknown_field_halts_the_node() {
         let step = |json: &str| {
             let what = format!("attachment:link:user:ann\n{json}").into();
-            let link = Tombstone { org: "acme".parse().unwrap(), what, meta: Meta::default() };
+            let link = Tombstone::new("acme".parse().unwrap(), what, Meta::default());
             Step { writes: vec![Write::Put(Object::Tombstone(link.into()))], ..step_with_stores(0) }
         };
         assert!(EncodedStep::new(step(r#"{"link":{"directory":"okta"}}"#)).is_ok());

@@ -97,6 +97,14 @@ fn objects_with_what_they_got_later() {
 }
 
 #[test]
+fn the_identifiers_of_a_removed_user() {
+    let object = sample::removed_user();
+    let value = golden("object-retired-v6-former-user", &keys::object::value(&object));
+    assert_eq!(object.min_version(), ClusterVersion::V6);
+    assert_eq!(keys::object::decode(&keys::object::key(&object.id()), &value), Ok(object));
+}
+
+#[test]
 fn suspended_places() {
     for mut object in sample::objects() {
         let name = match &mut object {

@@ -262,6 +262,7 @@ fn rejection_status(code: &str) -> StatusCode {
         "forbidden"
         | "owner_only"
         | "delegation_exceeds_own"
+        | "approver_conflict"
         | "self_approval"
         | "self_review"
         | "service_account_forbidden" => StatusCode::FORBIDDEN,
@@ -272,8 +273,10 @@ fn rejection_status(code: &str) -> StatusCode {
         "request_expired" | "request_ahead" | "cluster_uninitialised" => {
             StatusCode::SERVICE_UNAVAILABLE
         }
-        "conflict" | "id_retired" | "last_owner" | "approval_required" | "version_required"
-        | "group_allocated" | "group_is_default" | "schedule_finished" => StatusCode::CONFLICT,
+        "conflict" | "id_retired" | "identifier_retired" | "last_owner" | "approval_required"
+        | "version_required" | "group_allocated" | "group_is_default" | "schedule_finished" => {
+            StatusCode::CONFLICT
+        }
         _ if CONFLICTS.iter().any(|suffix| code.ends_with(suffix)) => StatusCode::CONFLICT,
         _ => StatusCode::UNPROCESSABLE_ENTITY,
     }

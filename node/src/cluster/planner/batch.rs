@@ -115,9 +115,7 @@ impl Batch {
     ) -> (Answer, Vec<Delta>) {
         self.add_command_with(envelope, verdict, |state, submission, now| {
             let mut planned = plan_or_plant(state, submission, now)?;
-            if let Some(erasure) = &mut planned.erasure {
-                erasure.include_earlier_values(state, redactor);
-            }
+            planned.include_earlier_values(state, redactor);
             Ok(planned)
         })
     }

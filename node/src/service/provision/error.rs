@@ -66,7 +66,8 @@ impl ProvisionError {
                 "the inactive user `{id}` of this directory still has this {attribute}: to \
                  reactivate them with their earlier access, update `Users/{id}` with `active` set \
                  to true; to start without access, first delete `Users/{id}`, or have an owner run \
-                 `bailiwick directory unlink {directory} --user {id}` and `bailiwick user remove {id}`"
+                 `bailiwick directory unlink {directory} --user {id}`, `bailiwick user remove {id}` \
+                 and `bailiwick user readmit {id}`"
             )
         })
     }
@@ -97,6 +98,10 @@ impl From<RejectionBody> for ProvisionError {
             "user_name_taken" => Self::duplicate("user", "user name"),
             "email_taken" => Self::duplicate("user", "email address"),
             "external_id_taken" => Self::duplicate("user", "external ID or email address"),
+            "id_retired" => Self::Duplicate(message),
+            "identifier_retired" => {
+                Self::Duplicate(format!("{message}, with `bailiwick user readmit VALUE`"))
+            }
             "name_taken" => Self::duplicate("group", "name"),
             "credential_refused" => Error::Unauthenticated(message).into(),
             // The node makes the request ID, so these mean that its clock is wrong.

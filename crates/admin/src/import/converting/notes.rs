@@ -52,6 +52,9 @@ pub enum UserNote {
     DateLifted,
     LoansEnded,
     Skipped,
+    /// Lists the matching identifiers instead of IDs.
+    Removed,
+    IdRetired,
 }
 
 impl UserNote {
@@ -77,6 +80,8 @@ impl UserNote {
             Self::DateLifted => "date_lifted",
             Self::LoansEnded => "loans_ended",
             Self::Skipped => "skipped",
+            Self::Removed => "removed",
+            Self::IdRetired => "id_retired",
         }
     }
 
@@ -95,6 +100,8 @@ impl UserNote {
             Self::RowInactive => "an inactive row grants nothing, but another row is active",
             Self::OtherJobsKept => "keep jobs or dates that the file does not list",
             Self::GroupsSpread => "hold a group at a place that no row names together with it",
+            Self::Removed => "were removed or erased, so their rows are skipped",
+            Self::IdRetired => "have the ID of a removed user, so their rows are skipped",
             Self::Joiner => "joiners",
             Self::Mover => "movers",
             Self::Leaver => "leavers",

@@ -5,6 +5,7 @@ pub(crate) mod import_options;
 pub(crate) mod imports;
 pub(crate) mod mistakes;
 mod openapi;
+mod removed_users;
 pub(crate) mod staff_lists;
 pub(crate) mod staff_sync;
 pub(crate) mod store_sheets;

@@ -149,6 +149,7 @@ fn of_mutation(mutation: &Mutation) -> References {
         | Mutation::SetUsersActive { .. }
         | Mutation::SignIn { .. }
         | Mutation::EraseUser { .. }
+        | Mutation::ReadmitUser { .. }
         | Mutation::CancelSchedule { .. }
         | Mutation::RunSchedule { .. }
         | Mutation::FailSchedule { .. }

@@ -73,6 +73,7 @@ impl Finder<'_> {
             | Mutation::Provision { .. }
             | Mutation::SignIn { .. }
             | Mutation::EraseUser { .. }
+            | Mutation::ReadmitUser { .. }
             | Mutation::Schedule { .. }
             | Mutation::CancelSchedule { .. }
             | Mutation::RunSchedule { .. }

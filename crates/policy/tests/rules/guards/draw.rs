@@ -76,6 +76,7 @@ generators! {
     SetUsersActive: 3, |draw| draw.by_person(Draw::set_active);
     SignIn: 4, |draw| (sign_ins::node(), draw.sign_in());
     EraseUser: 3, |draw| draw.by_person(|it| erasure::erase(it.leaver()));
+    ReadmitUser: 2, |draw| draw.by_person(Draw::readmission);
     AssignGroupSets: 4, |draw| draw.by_person(Draw::group_sets);
     Widen: 3, |draw| draw.by_person(Draw::widening);
     Reassign: 5, |draw| draw.by_person(Draw::reassignment);
@@ -156,6 +157,13 @@ impl Draw<'_> {
     }
 
     /// A user who is suspended or removed, if there is one.
+    fn readmission(&mut self) -> Command {
+        let org = self.world.acme_state();
+        let removed = Vec::from_iter(USERS.into_iter().filter(|it| !org.users.contains_key(*it)));
+        let user = self.rng.choose(&removed).copied().unwrap_or("nobody");
+        Mutation::ReadmitUser { org: id("acme"), identifier: user.into() }.into_command()
+    }
+
     fn leaver(&mut self) -> &'static str {
         let leavers = Vec::from_iter(USERS.into_iter().filter(|user| !self.is_active(user)));
         self.rng.choose(&leavers).copied().unwrap_or_else(|| self.user())

@@ -1,6 +1,7 @@
 //! Users, their permissions and their places.
 
 pub(crate) mod exclusions;
+mod former_users;
 pub(crate) mod group_sets;
 pub(crate) mod reassignment;
 pub(crate) mod temporary_places;

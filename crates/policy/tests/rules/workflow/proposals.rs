@@ -97,7 +97,11 @@ fn operators_are_one_person_and_wait_in_an_org_like_all() {
         "{rejection}"
     );
     world.ok_as(by("acme-bob"), approve(proposal));
-    let proposal = world.proposed("acme-ann", allocate(&["north-2"], Some("Admin")));
+
+    let proposal = world.proposed("operator-1", invite("ann", "ann-code", 63, 60_000));
+    world.ok_as(by("acme-bob"), approve(proposal));
+    world.ok_as(by("ann-code"), redeem("ann-own", 64));
+    let proposal = world.proposed("ann-own", allocate(&["north-2"], Some("Admin")));
     world.ok_as(by("operator-2"), approve(proposal));
     assert_eq!(world.store("north-2").group, Some(id("Admin")));
 }
@@ -294,9 +298,9 @@ fn a_right_that_the_maker_lost_between_is_missed() {
 #[test]
 fn the_checker_locks_nobody_out_by_it() {
     let mut world = two_owners_with_approval();
-    let proposal = world.proposed("acme-ann", retyped("bob", UserType::Standard));
+    let proposal = world.proposed("operator-1", retyped("bob", UserType::Standard));
     assert_eq!(world.rejection_code("acme-bob", approve(proposal)), RejectionCode::SelfLockout);
-    world.ok(approve(proposal));
+    world.ok_as(by("acme-ann"), approve(proposal));
     assert_eq!(
         world.acme_state().users.get("bob").map(|user| user.user_type),
         Some(UserType::Standard)

@@ -184,11 +184,7 @@ fn a_forged_inverse_is_refused() {
     };
     let retired = world.acme_state().retired.values().next().expect("the till's id").clone();
     let unretire = vec![Delta { before: Some(Object::Tombstone(retired)), after: None }];
-    let retire = Tombstone {
-        org: id("acme"),
-        what: "store:south-1".into(),
-        meta: bailiwick_policy::object::Meta::default(),
-    };
+    let retire = Tombstone::new(id("acme"), "store:south-1".into(), Default::default());
     let cases = [
         (RejectionCode::BuiltinImmutable, group("POS", &|g| g.wildcard = true)),
         (RejectionCode::BuiltinImmutable, group("Admin", &|g| g.active = false)),

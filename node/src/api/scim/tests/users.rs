@@ -227,6 +227,14 @@ async fn a_rehire_is_told_of_the_inactive_user_and_each_remedy_works() {
                     AttachmentEdit::Clear { target: user_id(&eve), kind: AttachmentKind::Link };
                 node.fixture.commit(unlink.into_command(id("acme"))).await;
                 node.fixture.commit(Command::Remove { target: user_id(&eve), force: false }).await;
+
+                let detail = node.send("POST Users", rehire.clone()).await.error(409, "uniqueness");
+                assert!(detail.contains("bailiwick user readmit"), "{detail}");
+                let readmit = bailiwick_policy::mutation::Mutation::ReadmitUser {
+                    org: id("acme"),
+                    identifier: eve.as_str().into(),
+                };
+                node.fixture.commit(readmit.into_command()).await;
             }
         }
         assert_ne!(node.create("Users", rehire).await, eve);

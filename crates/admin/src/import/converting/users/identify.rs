@@ -4,20 +4,25 @@ use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
 use bailiwick_policy::command::{Command, Field, PutMode, UserRow};
-use bailiwick_policy::ids::{OrgCode, UserId};
+use bailiwick_policy::ids::{ExternalId, OrgCode, UserId};
 use bailiwick_policy::limits::IMPORT_ROWS_MAX;
+use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::name::fold;
 use bailiwick_policy::object::User;
 use bailiwick_policy::outcome::RejectionCode;
+use bailiwick_policy::version::ClusterVersion;
 
-use super::{Existing, Findings};
+use super::{Existing, Findings, external_ids};
 use crate::backend::{CallError, Reader};
 use crate::import::converting::notes::UserNote;
 use crate::import::converting::rows::users::{UserImport, numbered_id};
 use crate::import::error::{RowError, RowErrorCode};
+use crate::import::recognising::columns::EXTERNAL_ID;
 
 /// The highest numeric suffix that is tried for a derived ID.
 const ID_NUMBER_MAX: usize = 100;
+
+const READMIT: &str = "bailiwick user readmit";
 
 /// Sets the ID of each row, and reports derived IDs that belong to somebody else.
 pub(super) async fn identify(
@@ -47,11 +52,17 @@ pub(super) async fn identify(
         }
     }
 
-    if findings.layout.users.sync.is_some() {
+    let is_sync = findings.layout.users.sync.is_some();
+    let knows_removed_users = reader.cluster_version().await? >= ClusterVersion::V6;
+    if knows_removed_users {
         drop_removed_users(reader, org, rows, existing, findings).await?;
-    } else {
+    }
+    if knows_removed_users || !is_sync {
         let new = rows.iter_mut().filter(|row| row.by_email && existing.user(row).is_none());
         skip_retired_ids(reader, org, new.collect()).await?;
+    }
+    if is_sync {
+        drop_retired_ids(reader, org, rows, existing, findings).await?;
     }
 
     let conflicts = id_conflicts(rows, &existing.users);
@@ -101,7 +112,7 @@ fn match_without_address(
 }
 
 /// Adds a numeric suffix to derived IDs that belonged to removed users. IDs are never reused, and
-/// this lets a removed user be imported again.
+/// this lets a readmitted user be imported again.
 async fn skip_retired_ids(
     reader: &impl Reader,
     org: &OrgCode,
@@ -123,7 +134,8 @@ async fn skip_retired_ids(
     Ok(())
 }
 
-/// Drops the rows of removed users: a recurring sync must not recreate them.
+/// Drops the rows of removed users (UM-28), and reports the rows that would give one of their
+/// identifiers to an existing user.
 async fn drop_removed_users(
     reader: &impl Reader,
     org: &OrgCode,
@@ -131,12 +143,86 @@ async fn drop_removed_users(
     existing: &Existing,
     findings: &mut Findings<'_>,
 ) -> Result<(), CallError> {
-    let new = rows.iter().filter(|row| existing.user(row).is_none());
-    let retired = retired_ids(reader, org, new.map(|row| row.row.id.clone()).collect()).await?;
+    let asked: Vec<&UserImport> =
+        rows.iter().filter(|row| gains_identifier(row, existing)).collect();
+    let mut dropped_lines = HashSet::new();
 
-    for row in rows.extract_if(.., |row| retired.contains(&row.row.id)) {
-        findings.note(UserNote::Skipped, &row);
+    for chunk in asked.chunks(IMPORT_ROWS_MAX) {
+        for fault in reader.validate_rows(&identifiers_command(chunk, org)).await? {
+            let Some(row) = usize::try_from(fault.row).ok().and_then(|row| chunk.get(row)) else {
+                continue;
+            };
+
+            let (column, identifier) = faulty_identifier(row, &fault.column);
+            if existing.user(row).is_some() {
+                let message = format!("{}, with `{READMIT} {identifier}`", fault.cause);
+                findings.reject(row.line, column, &fault.code, message);
+            } else {
+                let listed = findings.notes.users.entry(UserNote::Removed).or_default();
+                listed.push(identifier.to_owned());
+                dropped_lines.insert(row.line);
+            }
+        }
     }
+
+    rows.retain(|row| !dropped_lines.contains(&row.line));
+    let remedy = format!("to rehire one, run `{READMIT}` with the name that is listed here");
+    findings.notes.warn_of(UserNote::Removed, &remedy);
+    Ok(())
+}
+
+fn gains_identifier(row: &UserImport, existing: &Existing) -> bool {
+    let Some(user) = existing.user(row) else { return true };
+    let is_new = |id: &ExternalId| existing.by_external_id.get(id) != Some(&user.id);
+    row.changes_email(user) || row.external_id.value().is_some_and(is_new)
+}
+
+/// The change whose faults are the rows of removed users.
+fn identifiers_command(people: &[&UserImport], org: &OrgCode) -> Command {
+    let to_row = |person: &&UserImport| UserRow {
+        email: person.email.clone().map_or(Field::Keep, Field::To),
+        ..UserRow::new(person.row.id.clone())
+    };
+    let rows = people.iter().map(to_row).collect();
+    let put = Command::PutUsers { org: org.clone(), mode: PutMode::Import, rows };
+
+    let edits = people.iter().filter_map(|person| external_ids::edit(person, org)).collect();
+    Mutation::Compound { org: org.clone(), parts: vec![Mutation::Basic(put)], edits }.into_command()
+}
+
+/// The file's column and the row's value for the field that a fault names.
+fn faulty_identifier<'a>(row: &'a UserImport, field: &str) -> (&'static str, &'a str) {
+    match (field, &row.email, row.external_id.value()) {
+        ("email", Some(email), _) => ("email", email),
+        ("external_id", _, Some(id)) => (EXTERNAL_ID, id.as_str()),
+        _id => ("id", row.row.id.as_str()),
+    }
+}
+
+/// Drops the new rows whose ID or external ID is a retired ID. A sync must keep running, and before
+/// cluster version 6 nothing else shows that a row is a removed user's.
+async fn drop_retired_ids(
+    reader: &impl Reader,
+    org: &OrgCode,
+    rows: &mut Vec<UserImport>,
+    existing: &Existing,
+    findings: &mut Findings<'_>,
+) -> Result<(), CallError> {
+    let possible_ids = |row: &UserImport| -> Vec<UserId> {
+        if existing.user(row).is_some() {
+            return Vec::new();
+        }
+        let external_id = row.external_id.value().and_then(|id| id.as_str().parse::<UserId>().ok());
+        external_id.into_iter().chain([row.row.id.clone()]).collect()
+    };
+    let retired = retired_ids(reader, org, rows.iter().flat_map(possible_ids).collect()).await?;
+
+    for row in rows.extract_if(.., |row| possible_ids(row).iter().any(|id| retired.contains(id))) {
+        findings.note(UserNote::IdRetired, &row);
+    }
+    let remedy = "to rehire one, run `bailiwick user create` with their address and a new ID, and \
+                  replace the old ID if their row has it";
+    findings.notes.warn_of(UserNote::IdRetired, remedy);
     Ok(())
 }
 

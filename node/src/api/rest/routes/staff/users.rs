@@ -29,8 +29,8 @@ use crate::api::rest::routes::generated_ids::{self, OptionalId, required};
 use crate::api::rest::routes::identity::directory_links::link_of;
 use crate::api::rest::types::{ShortText, Where, replacing};
 use crate::api::rest::{
-    Api, Call, ChangeResult, Editable, Edits, Kind, Metadata, Org, Patch, Path, Problem, Valid,
-    Write, Written,
+    Api, Call, ChangeResult, Editable, Edits, Json, Kind, Metadata, Org, Patch, Path, Problem,
+    Valid, Write, Written,
 };
 use crate::service::Entry;
 
@@ -48,6 +48,8 @@ pub fn register(api: &mut Api) {
 "Replaces a suspended or deleted user with a pseudonym, in the state and in the audit log. \
              This cannot be undone: preview it with `dry_run=true`.",
 );
+    let summary = "Let a removed or erased person become a user again, under a new ID";
+    api.post("/v1/orgs/{org}/readmissions", "readmitUser", summary, readmit);
     assignments::register::<UserSets>(api);
     assignments::register::<UserRoles>(api);
     super::reassignments::register(api);
@@ -63,6 +65,23 @@ async fn erase(
         .submit(Mutation::EraseUser { org: org.clone(), id: path.id.0 }.into_command())
         .await?
         .result())
+}
+
+/// A removed or erased user, whose identifiers no user can get until they are readmitted.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct Readmission {
+    /// The ID, email address or external ID that the user had.
+    identifier: Arc<str>,
+}
+
+async fn readmit(
+    _: Call,
+    Org(org): Org,
+    write: Write,
+    Json(Readmission { identifier }): Json<Readmission>,
+) -> Result<Written<ChangeResult>, Problem> {
+    Ok(write.submit(Mutation::ReadmitUser { org, identifier }.into_command()).await?.result())
 }
 
 pub struct Users;

@@ -421,6 +421,10 @@ deleteUser:
 eraseUser:
   url: users/gone/erase
   change: {erase_user: {id: gone}}
+readmitUser:
+  url: readmissions
+  body: {identifier: left}
+  change: {readmit_user: {identifier: left}}
 moveUsers:
   url: bulk/move-users
   body: {users: [stan], from_place: "store:s1", to_place: "store:s2"}

@@ -79,7 +79,9 @@
               - {id: olga, name: Olga, places: {to: [org]}}
               - {id: ci, name: CI, user_type: owner}
               - {id: gone, name: Gone, places: {to: [org]}}
+              - {id: left, name: Left, places: {to: [org]}}
         - suspend: {target: {user: [acme, gone]}}
+        - remove: {target: {user: [acme, left]}}
         - create_set:
             org: acme
             name: Administration

@@ -148,6 +148,7 @@ enum Wrapped {
     Widen(Widening),
     AssignGroupSets(AssignGroupSets),
     EraseUser { id: UserId },
+    ReadmitUser { identifier: String },
     Reassign(Reassignment),
     Rule(RuleId, RuleCommand),
     Hours(Place, HoursCommand),
@@ -174,6 +175,9 @@ pub fn command(change: &Value) -> Command {
             Mutation::AssignGroupSets { org, request }.into_command()
         }
         Wrapped::EraseUser { id } => Mutation::EraseUser { org, id }.into_command(),
+        Wrapped::ReadmitUser { identifier } => {
+            Mutation::ReadmitUser { org, identifier: identifier.into() }.into_command()
+        }
         Wrapped::Rule(id, request) => Mutation::Rule { org, id, request }.into_command(),
         Wrapped::Hours(place, request) => Mutation::Hours { org, place, request }.into_command(),
         Wrapped::PlaceMembers(request) => Mutation::PlaceMembers { org, request }.into_command(),
