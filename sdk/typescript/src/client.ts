@@ -92,29 +92,29 @@ export class Client {
     resource: Resource,
     options?: CheckOptions,
   ): Promise<Decision> {
-    const decision = await this.check(subject, action, resource, options);
+    const decision = await this.decide(subject, action, resource, options);
     if (!decision.permitted) throw new DeniedError(decision);
     return decision;
   }
 
   /** Returns whether the action is permitted without obligations. Use it in conditions. */
-  async can(
+  async check(
     subject: Subject,
     action: Action,
     resource: Resource,
     options?: Omit<CheckOptions, "enforces">,
   ): Promise<boolean> {
-    const { permitted } = await this.check(subject, action, resource, { ...options, enforces: [] });
-    return permitted;
+    const decision = await this.decide(subject, action, resource, { ...options, enforces: [] });
+    return decision.permitted;
   }
 
-  /**
-   * Returns the permit or the denial, with its reason.
-   *
-   * **Never write `if (await client.check(…))`:** a denial is an object, and so is truthy. Test
-   * `permitted`, or call {@link require} or {@link can}.
-   */
-  async check(
+  /** Another name for {@link check}. */
+  can(...args: Parameters<Client["check"]>): Promise<boolean> {
+    return this.check(...args);
+  }
+
+  /** Returns the permit or the denial, with its reason. */
+  async decide(
     subject: Subject,
     action: Action,
     resource: Resource,

@@ -21,7 +21,7 @@ async function shop(t: TestContext, timeoutMs = 60_000) {
   t.after(() => client.close());
 
   const check = (options?: CallOptions) =>
-    client.can(BLOCKED, "issue", refund(1), options).then(
+    client.check(BLOCKED, "issue", refund(1), options).then(
       (permitted) => (permitted ? "node" : "follower"),
       (error) => error.name,
     );
@@ -64,7 +64,7 @@ test("a repeated response answers no other request", async (t) => {
   const { follower, client, burst } = await shop(t);
   follower.faults = ["repeat"];
 
-  assert.equal(await client.can("cashier", "issue", refund(1)), true);
+  assert.equal(await client.check("cashier", "issue", refund(1)), true);
   assert.equal(await burst(1), "follower");
 });
 
@@ -82,7 +82,7 @@ test("a timeout closes a connection that is still in its TLS handshake", async (
   const client = new Client([node], { keyFile, timeoutMs: 200 });
   node.stall();
 
-  await assert.rejects(client.can(BLOCKED, "issue", refund(1)), CannotDecideError);
+  await assert.rejects(client.check(BLOCKED, "issue", refund(1)), CannotDecideError);
   await until(() => node.accepted === 1 && node.links.size === 0);
 });
 

@@ -23,7 +23,7 @@ function throughPackage(client: Client, subject: string): () => Promise<boolean>
       id: "r1",
       properties: { ...properties, amount: decimal("9.50") },
     };
-    return (await client.check(subject, "issue", resource)).permitted;
+    return (await client.decide(subject, "issue", resource)).permitted;
   };
 }
 

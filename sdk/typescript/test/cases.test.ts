@@ -42,8 +42,9 @@ async function observe(client: Client, given: Case): Promise<Record<string, unkn
 
   switch (given.call) {
     case "check":
+      return summarise(await client.decide(subject, action, resource, options));
     case "require":
-      return summarise(await client[given.call](subject, action, resource, options));
+      return summarise(await client.require(subject, action, resource, options));
     case "check_many": {
       const decisions = await client.checkMany(repeat(given.checks, given.repeat), options);
       return { permitted: decisions.map(({ permitted }) => permitted) };
@@ -107,12 +108,12 @@ const claim = {
   properties: { place: "store:dover", created_by: "relief" },
 };
 
-test("`can` is a boolean, and a decision describes the policy", async () => {
+test("`check` is a boolean, and a decision describes the policy", async () => {
   const client = connect(["node"]);
-  assert.equal(await client.can("manager", "view", claim), true);
-  assert.equal(await client.can("cashier", "view", claim), false);
+  assert.equal(await client.check("manager", "view", claim), true);
+  assert.equal(await client.check("cashier", "view", claim), false);
 
-  const { revision, stalenessMs, stale } = await client.check("manager", "view", claim);
+  const { revision, stalenessMs, stale } = await client.decide("manager", "view", claim);
   assert.deepEqual([typeof revision, typeof stalenessMs, stale], ["number", "number", false]);
 });
 
@@ -122,7 +123,7 @@ test("an endpoint does not trust the CA of another", async () => {
   const client = new Client([{ url: endpoint("stopped").url, caFile }, wrong, url], { keyFile });
 
   await assert.rejects(
-    client.check("manager", "view", claim),
+    client.decide("manager", "view", claim),
     ({ failures }: CannotDecideError) => {
       assert.deepEqual(
         failures.map(({ message }) => /certificate/.test(message)),

@@ -29,7 +29,7 @@ for (const [name, fault] of Object.entries(faults)) {
     const spare = await mock(t, deny);
 
     await assert.rejects(
-      new Client([faulty], { key }).check("kim", "issue", resource),
+      new Client([faulty], { key }).decide("kim", "issue", resource),
       CannotDecideError,
     );
     await assert.rejects(
@@ -83,7 +83,7 @@ test("a redirect is not followed", async (t) => {
   const target = await mock(t, permit);
   const client = new Client([await mock(t, status(307, "", { location: target.url }))], { key });
 
-  await assert.rejects(client.check("kim", "issue", resource), CannotDecideError);
+  await assert.rejects(client.decide("kim", "issue", resource), CannotDecideError);
   assert.equal(target.requests.length, 0);
 });
 
@@ -92,7 +92,7 @@ test("the error has each endpoint's failure and the request ID, but not the key"
   const second = await mock(t, status(401, `unknown key\n${key}\n`));
 
   const error = await new Client([first, second], { key })
-    .check("kim", "issue", resource)
+    .decide("kim", "issue", resource)
     .catch((error) => error);
 
   assert.deepEqual(error.failures, [
@@ -109,27 +109,27 @@ test("a failed endpoint is tried last, and later preferred again", async (t) => 
   const follower = await mock(t, status(500), deny);
   const client = new Client([follower, await mock(t, permit)], { key });
 
-  assert.equal(await client.can("kim", "issue", resource), true);
-  assert.equal(await client.can("kim", "issue", resource), true);
+  assert.equal(await client.check("kim", "issue", resource), true);
+  assert.equal(await client.check("kim", "issue", resource), true);
 
   const later = performance.now() + 6000;
   t.mock.method(performance, "now", () => later);
-  assert.equal(await client.can("kim", "issue", resource), false);
+  assert.equal(await client.check("kim", "issue", resource), false);
 });
 
 test("the only endpoint is tried again straight after a failure", async (t) => {
   const client = new Client([await mock(t, status(500), permit)], { key });
 
-  await assert.rejects(client.can("kim", "issue", resource), CannotDecideError);
-  assert.equal(await client.can("kim", "issue", resource), true);
+  await assert.rejects(client.check("kim", "issue", resource), CannotDecideError);
+  assert.equal(await client.check("kim", "issue", resource), true);
 });
 
 test("a follower that refuses one check still gets the next, and so applies its blocks", async (t) => {
   for (const refusal of [status(403), status(503)]) {
     const client = new Client([await mock(t, refusal, deny), await mock(t, permit)], { key });
 
-    assert.equal(await client.can("sam", "issue", resource, { consistency: "linearizable" }), true);
-    assert.equal(await client.can("kim", "issue", resource), false);
+    assert.equal(await client.check("sam", "issue", resource, { consistency: "linearizable" }), true);
+    assert.equal(await client.check("kim", "issue", resource), false);
   }
 });
 
@@ -138,13 +138,13 @@ test("a connection that the endpoint closes is reopened", async (t) => {
     key,
   });
 
-  assert.equal(await client.can("kim", "issue", resource), true);
-  assert.equal(await client.can("kim", "issue", resource), true);
+  assert.equal(await client.check("kim", "issue", resource), true);
+  assert.equal(await client.check("kim", "issue", resource), true);
 });
 
 test("a call waits for a Retry-After within its deadline", async (t) => {
   const busy = await mock(t, status(429, "", { "retry-after": "0" }), permit);
-  assert.equal(await new Client([busy], { key }).can("kim", "issue", resource), true);
+  assert.equal(await new Client([busy], { key }).check("kim", "issue", resource), true);
 });
 
 test("an endpoint is not contacted before its Retry-After", async (t) => {
@@ -153,7 +153,7 @@ test("an endpoint is not contacted before its Retry-After", async (t) => {
     const client = new Client([busy], { key });
 
     for (const _ of ["first", "second"]) {
-      const error = await client.check("kim", "issue", resource).catch((error) => error);
+      const error = await client.decide("kim", "issue", resource).catch((error) => error);
       assert.ok(error.retryAfterMs > 10_000 && error.retryAfterMs <= 120_000, error.message);
     }
     assert.equal(busy.requests.length, 1);
@@ -170,7 +170,7 @@ test("the deadline ends a call whose response or body never arrives", async (t) 
       timeoutMs: 3_600_000,
       deadlineMs: 200,
     });
-    await assert.rejects(client.check("kim", "issue", resource), CannotDecideError);
+    await assert.rejects(client.decide("kim", "issue", resource), CannotDecideError);
   }
 });
 
@@ -187,15 +187,15 @@ test("a signal cancels a call before, during and between attempts", async (t) =>
 
   for (const _ of ["during", "before"]) {
     await assert.rejects(
-      client.check("kim", "issue", resource, { signal: controller.signal }),
+      client.decide("kim", "issue", resource, { signal: controller.signal }),
       reason,
     );
   }
   assert.equal(follower.requests.length, 1);
-  assert.equal(await client.can("kim", "issue", resource), false);
+  assert.equal(await client.check("kim", "issue", resource), false);
 
   const signal = AbortSignal.timeout(200);
-  await assert.rejects(client.check("kim", "issue", resource, { signal }), {
+  await assert.rejects(client.decide("kim", "issue", resource, { signal }), {
     name: "TimeoutError",
   });
 });
@@ -211,8 +211,8 @@ test("a rotated key is read after a 401", async (t) => {
   const client = new Client([node], { keyFile });
 
   rmSync(keyFile);
-  await assert.rejects(client.can("kim", "issue", resource), CannotDecideError);
+  await assert.rejects(client.check("kim", "issue", resource), CannotDecideError);
 
   writeFileSync(keyFile, "new\n");
-  assert.equal(await client.can("kim", "issue", resource), true);
+  assert.equal(await client.check("kim", "issue", resource), true);
 });

@@ -95,7 +95,7 @@ test("Jest loads the package, and its fake timers stop no check", (t) => {
 
     test.each(["useRealTimers", "useFakeTimers", "useRealTimers"])("%s", async (timers) => {
       jest[timers]();
-      expect(await client.can(${check(1)})).toBe(true);
+      expect(await client.check(${check(1)})).toBe(true);
       await expect(client.require(${check(99)})).rejects.toThrow(DeniedError);
     }, 30_000);
   `;

@@ -16,7 +16,7 @@ test("a request keeps its digits, context and headers", async (t) => {
   const traceparent = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
   const client = new Client([node], { key, consistency: "max_staleness=2s" });
 
-  const { stale } = await client.check(
+  const { stale } = await client.decide(
     "kim",
     "issue",
     { ...resource, properties },
@@ -68,13 +68,13 @@ test("invalid arguments are errors before anything is sent", async (t) => {
   ]) {
     const context = { value: value as Value };
     await assert.rejects(
-      client.check("kim", "issue", resource, { context }),
+      client.decide("kim", "issue", resource, { context }),
       /TypeError: .*context\.value/,
     );
   }
   for (const requestId of ["", " padded", "a\r\nb: c", "a\n", "é", "x".repeat(257)]) {
     await assert.rejects(
-      client.check("kim", "issue", resource, { requestId }),
+      client.decide("kim", "issue", resource, { requestId }),
       /invalid requestId/,
     );
   }
@@ -82,9 +82,9 @@ test("invalid arguments are errors before anything is sent", async (t) => {
     assert.throws(() => decimal(digits), TypeError);
   }
   // @ts-expect-error: the subject is required.
-  await assert.rejects(client.check(undefined, "issue", resource), /invalid subject/);
+  await assert.rejects(client.decide(undefined, "issue", resource), /invalid subject/);
   // @ts-expect-error: a string would match its substrings.
-  await assert.rejects(client.check("kim", "issue", resource, { enforces: "mask" }), TypeError);
+  await assert.rejects(client.decide("kim", "issue", resource, { enforces: "mask" }), TypeError);
   // @ts-expect-error: a float has already lost its digits.
   assert.throws(() => decimal(9.5), TypeError);
   assert.equal(node.requests.length, 0);
@@ -119,7 +119,7 @@ test("the caller's own fetch is used", async (t) => {
   const spy = t.mock.fn(fetch);
 
   assert.equal(
-    await new Client([`${url}/pdp/`], { key, fetch: spy }).can("kim", "issue", resource),
+    await new Client([`${url}/pdp/`], { key, fetch: spy }).check("kim", "issue", resource),
     true,
   );
   assert.deepEqual(

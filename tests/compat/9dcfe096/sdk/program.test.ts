@@ -64,7 +64,7 @@ test("6c001bde: checks", async () => {
   };
   assert.deepEqual(permit, { ...permit, ...expected });
 
-  assert.equal((await client.check("cashier", "issue", refund(99n))).permitted, false);
+  assert.equal((await client.decide("cashier", "issue", refund(99n))).permitted, false);
   const checks: types.Check[] = [{ subject, action, resource: refund(9), context: {} }];
   assert.equal((await client.checkMany(checks, call))[0]?.permitted, true);
   assert.deepEqual(await client.allowedActions(subject, refund(9), ["issue", "export"]), ["issue"]);
