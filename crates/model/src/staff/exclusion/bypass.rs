@@ -1,5 +1,8 @@
 //! Finds subjects who have the rights of two members of an exclusion without holding both members,
 //! for example through a clone of one. That is pointed out, but not refused.
+//!
+//! A group is described by its rules as they were written. A local limit adds a way to match such a
+//! rule at its place, and never takes one away.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -34,8 +37,15 @@ pub struct BypassSearch<'a> {
 /// A member of an exclusion, with the rights that characterise it. They are never empty.
 struct Side {
     member: ObjectId,
-    /// For each right, the rights of which any one includes it.
-    rights: Vec<Vec<Right>>,
+    /// For each right, the matches of which any one includes it.
+    rights: Vec<Vec<Match>>,
+}
+
+/// A right that includes one of a member's.
+struct Match {
+    right: Right,
+    /// The places of the local limits that were compared. The right must apply at each of them.
+    at: Vec<Place>,
 }
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -54,6 +64,8 @@ struct Grant<'a> {
     places: &'a [Place],
     /// Where the holder may use the assignment. Empty if that is the same for all of theirs.
     limit: &'a [Place],
+    /// The holder's own places, or that of the placed membership.
+    acts_at: &'a [Place],
     bounds: Bounds,
 }
 
@@ -99,7 +111,8 @@ impl<'a> BypassSearch<'a> {
     fn pairs_granted_by(&self, grants: &[&Grant<'_>]) -> Vec<Conflict> {
         let mut found = Vec::new();
         for ((id, exclusion), sides) in self.exclusions.iter().zip(&self.sides) {
-            let held: Vec<&Side> = sides.iter().filter(|side| side.is_granted_by(grants)).collect();
+            let held: Vec<&Side> =
+                sides.iter().filter(|side| side.is_granted_by(self.org, grants)).collect();
             for (one, other) in held.iter().flat_map(|one| held.iter().map(move |it| (one, it))) {
                 if one.member < other.member && !self.are_separate(exclusion, one, other, grants) {
                     let members = [one.member.clone(), other.member.clone()];
@@ -142,8 +155,35 @@ impl<'a> BypassSearch<'a> {
             rights.retain(|right| !is_incidental(right));
         }
 
-        let rights = Vec::from_iter(rights.iter().map(|it| it.with_wider(self.state, self.org)));
+        let written = rights.iter().filter(|right| self.place_of_limit(right).is_none());
+        let rights = Vec::from_iter(written.map(|right| self.matches(right)));
         (!rights.is_empty()).then_some(Side { member, rights })
+    }
+
+    /// The rights that include a right as it was written, or as a local limit leaves it.
+    fn matches(&self, written: &Right) -> Vec<Match> {
+        let limits = if let Right::Rule(id) = written { self.org.local_limits(id) } else { None };
+        let derived = limits.into_iter().flat_map(|it| &it.derived).cloned().map(Right::Rule);
+
+        let mut all = Vec::new();
+        for variant in derived.chain([written.clone()]) {
+            let own_place = self.place_of_limit(&variant);
+            for right in variant.with_wider(self.state, self.org) {
+                let place = self.place_of_limit(&right);
+                if own_place.zip(place).is_none_or(|(own, other)| own.may_meet(self.org, other)) {
+                    let at = own_place.into_iter().chain(place).cloned().collect();
+                    all.push(Match { right, at });
+                }
+            }
+        }
+        all
+    }
+
+    /// The place of a rule that is derived from a local limit.
+    fn place_of_limit(&self, right: &Right) -> Option<&'a Place> {
+        let Right::Rule(id) = right else { return None };
+        self.org.derived_from(id.as_str())?;
+        self.org.rules.get(id.as_str())?.terms.at.first()
     }
 
     fn grants_of(&mut self, holder: Holder<'a>) -> Vec<Grant<'a>> {
@@ -162,13 +202,16 @@ impl<'a> BypassSearch<'a> {
         }
 
         let placed = self.org.attachments.placed_memberships(&user.id);
-        if !placed.is_empty() {
-            all.iter_mut().for_each(|grant| grant.limit = &user.more().places);
+        for grant in &mut all {
+            grant.acts_at = &user.more().places;
+            if !placed.is_empty() {
+                grant.limit = grant.acts_at;
+            }
         }
         for membership in placed {
             let limit = std::slice::from_ref(&membership.place);
             let grants = self.grants_of_group(&membership.group, membership.bounds, is_admin);
-            all.extend(grants.into_iter().map(|grant| Grant { limit, ..grant }));
+            all.extend(grants.into_iter().map(|grant| Grant { limit, acts_at: limit, ..grant }));
         }
         all
     }
@@ -202,20 +245,20 @@ impl<'a> BypassSearch<'a> {
     fn grant(&mut self, bundle: Bundle, places: &'a [Place], bounds: Bounds) -> Grant<'a> {
         let cached = self.rights.entry(bundle);
         let rights = cached.or_insert_with_key(|it| Rc::new(it.rights(self.state, self.org)));
-        Grant { rights: rights.clone(), places, limit: &[], bounds }
+        Grant { rights: rights.clone(), places, limit: &[], acts_at: &[], bounds }
     }
 }
 
 impl Side {
-    fn is_granted_by(&self, grants: &[&Grant<'_>]) -> bool {
-        self.rights.iter().all(|right| grants.iter().any(|grant| grant.gives_any(right)))
+    fn is_granted_by(&self, org: &OrgState, grants: &[&Grant<'_>]) -> bool {
+        self.rights.iter().all(|right| grants.iter().any(|grant| grant.gives_any(org, right)))
     }
 
     /// Where the grants give all of the rights.
     fn reach(&self, org: &OrgState, grants: &[&Grant<'_>]) -> Reach {
         let mut of_all = Reach::Everywhere;
         for right in &self.rights {
-            let giving = grants.iter().filter(|grant| grant.gives_any(right));
+            let giving = grants.iter().filter(|grant| grant.gives_any(org, right));
             let reaches = giving
                 .map(|grant| Reach::of_grant(grant.places).and(org, &Reach::of_grant(grant.limit)));
             of_all = of_all.and(org, &reaches.fold(Reach::At(Vec::new()), Reach::or));
@@ -251,8 +294,15 @@ impl Bundle {
 }
 
 impl Grant<'_> {
-    fn gives_any(&self, rights: &[Right]) -> bool {
-        rights.iter().any(|right| self.rights.contains(right))
+    fn gives_any(&self, org: &OrgState, matches: &[Match]) -> bool {
+        matches.iter().any(|Match { right, at }| {
+            self.rights.contains(right) && at.iter().all(|place| self.may_apply_at(org, place))
+        })
+    }
+
+    fn may_apply_at(&self, org: &OrgState, place: &Place) -> bool {
+        let meets = |places: &[Place]| places.iter().any(|it| it.may_meet(org, place));
+        meets(self.acts_at) && (self.places.is_empty() || meets(self.places))
     }
 }
 

@@ -2,6 +2,8 @@
 
 use bailiwick_fixtures::group_sets::{at, group_sets};
 use bailiwick_fixtures::people::{CARE, create_set};
+use bailiwick_policy::lint;
+use bailiwick_policy::model::local_limits::{LimitCommand, LocalLimit};
 use serde_json::{Value as Json, json};
 
 use super::*;
@@ -74,6 +76,54 @@ fn um_47_a_copy_of_a_rule_is_reported_as_a_bypass() {
     exclude(&mut world, both_groups(false));
     assert_silent(&mut world, rule("own", "managers", "refund/issue", &["context.mfa = true"]));
     assert_warns(&mut world, rule("own", "managers", "refund/issue", &[]), "by other means");
+}
+
+/// Managers approve up to 500. Cashiers, who are kept apart from them, approve up to `amount`.
+fn with_approvals(amount: u32) -> World {
+    let approval = |name, group, amount: u32| {
+        rule(name, group, "refund/approve", &[&format!("resource.amount in 0..{amount}")])
+    };
+    let mut world = chain();
+    world.ok(approval("approve", "managers", 500));
+    world.ok(rule("till", "cashiers", "refund/issue", &[]));
+    world.ok(staff_group("Cover"));
+    world.ok(approval("cover", "cover", amount));
+    exclude(&mut world, both_groups(false));
+    world
+}
+
+fn limit(rule: &str, place: &str, amount: &str) -> Command {
+    let limit = LocalLimit { place: id(place), bounds: Bounds::ALWAYS, amount: id(amount) };
+    rule_command(rule, RuleCommand::Limit(LimitCommand::Set(limit)))
+}
+
+fn bypassers(world: &World) -> Vec<String> {
+    let all = lint::all(&world.state, world.acme_state()).into_iter();
+    all.filter(|it| &*it.code == "exclusion_bypassed").map(|it| it.place).collect()
+}
+
+#[test]
+fn um_47_a_local_limit_silences_no_bypass() {
+    for (rule, amount) in [("approve", "800"), ("approve", "20"), ("till-2", "80")] {
+        let mut world = with_approvals(500);
+        world.ok(super::rule("till-2", "cashiers", "sale/void", &["resource.amount in 0..50"]));
+        world.ok(limit(rule, "store:nice", amount));
+
+        let cover = staff("cover", Verb::Add, &["kim", "lee"]);
+        assert_warns(&mut world, cover, "`user:kim`, `user:lee` will have the rights of both");
+        assert_eq!(bypassers(&world), ["user:kim", "user:lee"]);
+    }
+}
+
+#[test]
+fn um_47_a_local_limit_makes_a_bypass_only_at_its_place() {
+    for change in [limit("approve", "store:nice", "100"), limit("cover", "zone:south", "500")] {
+        let mut world = with_approvals(100);
+        assert_silent(&mut world, staff("cover", Verb::Add, &["kim", "lee"]));
+
+        assert_warns(&mut world, change, "`user:lee` will have the rights of both");
+        assert_eq!(bypassers(&world), ["user:lee"]);
+    }
 }
 
 #[test]
