@@ -2,7 +2,6 @@
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
-use std::ops::Bound;
 use std::sync::Arc;
 
 use bailiwick_model::access::Level;
@@ -10,11 +9,12 @@ use bailiwick_model::ids::{EndpointId, PrivilegeId, ResourceId};
 use bailiwick_model::object::{ApplicationType, Endpoint, Routes};
 use bailiwick_model::path::{
     Part, RequestPath, canonical_segments, covers, fold, is_plain, method_and_parts, parts_meet,
-    query_once, readings, takes_calls,
+    query_once, readings, serves, takes_calls,
 };
 use bailiwick_model::platform::{Platform, PlatformEndpoint};
 use bailiwick_model::request::Reason;
 use bailiwick_model::state::OrgState;
+use itertools::Itertools;
 
 /// The endpoint of a call. The org's own endpoint wins over one of the platform (APP-6).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -262,24 +262,33 @@ impl<'a> Templates<'a> {
     /// Returns the endpoints that would get the calls of endpoint `id` if that didn't exist. `None`
     /// stands for calls that no endpoint would get.
     pub fn behind(&self, id: &EndpointId) -> Vec<Option<MatchedEndpoint<'a>>> {
-        let key = method_and_parts(id.as_str());
-        let (method, parts) = &key;
+        let (method, parts) = method_and_parts(id.as_str());
+        let mut found = self.fallbacks(id, method, &parts);
 
-        // A call falls back to the later endpoints of its method, and HEAD then to those of GET.
-        let first_get = ("GET", Vec::new());
-        let of_method_from = |bound, method| {
-            self.0
-                .range((bound, Bound::Unbounded))
-                .take_while(move |((other, _), _)| *other == method)
+        if method == "GET" && !self.0.contains_key(&("HEAD", parts.clone())) {
+            found.extend(self.fallbacks(id, "HEAD", &parts));
+        }
+        found
+    }
+
+    /// Like [`Self::behind`], for the calls with one method. `parts` are those of `id`.
+    fn fallbacks<'s>(
+        &'s self,
+        id: &EndpointId,
+        method: &'s str,
+        parts: &[Part<'s>],
+    ) -> Vec<Option<MatchedEndpoint<'a>>> {
+        let templates: &'s BTreeMap<(&'s str, Vec<Part<'s>>), MatchedEndpoint<'a>> = &self.0;
+        let later_of = |wanted: &'s str| {
+            let later = templates.range((wanted, parts.to_vec())..);
+            later.take_while(move |((other, _), _)| *other == wanted)
         };
-        let of_get =
-            (*method == "HEAD").then(|| of_method_from(Bound::Included(&first_get), "GET"));
-        let fallbacks =
-            of_method_from(Bound::Excluded(&key), *method).chain(of_get.into_iter().flatten());
+        let of_get = (method == "HEAD").then(|| later_of("GET")).into_iter().flatten();
+        let later = later_of(method).merge_by(of_get, |((_, own), _), ((_, get), _)| own <= get);
 
         let mut found = Vec::new();
-        for ((_, other_parts), endpoint) in fallbacks {
-            if parts_meet(parts, other_parts) {
+        for ((_, other_parts), endpoint) in later {
+            if parts_meet(parts, other_parts) && endpoint.id() != id {
                 found.push(Some(*endpoint));
                 // No call gets past an endpoint that takes all of them.
                 if covers(other_parts, parts) {
@@ -294,8 +303,8 @@ impl<'a> Templates<'a> {
 
 /// Step 4: matches a path to an endpoint of the method. From the left, a literal wins over text
 /// with a parameter, that over a parameter, and that over a tail. The winner is the same whether or
-/// not it has a resource. HEAD uses its own endpoints, or GET's if none matches; every other method
-/// uses only its own (AG-4). An endpoint of the org hides the platform's endpoint of the same
+/// not it has a resource. HEAD uses the endpoints of HEAD and GET, and prefers its own only if they
+/// are equally specific (AG-4). An endpoint of the org hides the platform's endpoint of the same
 /// method and template.
 pub fn matched<'a>(
     platform: &'a Platform,
@@ -318,30 +327,29 @@ fn winners<'a>(
     let normalise = |text: &str| if ignores_case { fold(text) } else { text.to_owned() };
     let path = normalise(path);
 
-    let of_method = |method: &str| {
-        let mut best = String::new();
-        let mut winners = Vec::new();
-        for endpoint in endpoints(platform, org).filter(|endpoint| endpoint.method() == method) {
-            let template = normalise(endpoint.canonical());
-            if !takes(&template, &path) {
-                continue;
-            }
+    let mut best = String::new();
+    let mut winners = Vec::new();
+    for endpoint in endpoints(platform, org).filter(|endpoint| serves(endpoint.method(), method)) {
+        let template = normalise(endpoint.canonical());
+        if !takes(&template, &path) {
+            continue;
+        }
 
-            // The template that sorts first has precedence.
-            match canonical_segments(&template).cmp(canonical_segments(&best)) {
-                Ordering::Greater if !winners.is_empty() => {}
-                Ordering::Equal => winners.push(endpoint),
-                Ordering::Less | Ordering::Greater => {
-                    best = template;
-                    winners = vec![endpoint];
-                }
+        // The template that sorts first has precedence.
+        match canonical_segments(&template).cmp(canonical_segments(&best)) {
+            Ordering::Greater if !winners.is_empty() => {}
+            Ordering::Equal => winners.push(endpoint),
+            Ordering::Less | Ordering::Greater => {
+                best = template;
+                winners = vec![endpoint];
             }
         }
-        winners
-    };
+    }
 
-    let own = of_method(method);
-    if own.is_empty() && method == "HEAD" { of_method("GET") } else { own }
+    if winners.iter().any(|endpoint| endpoint.method() == method) {
+        winners.retain(|endpoint| endpoint.method() == method);
+    }
+    winners
 }
 
 /// Returns whether a template matches a decoded path. Only a tail matches an empty segment.

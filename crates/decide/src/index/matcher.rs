@@ -144,7 +144,7 @@ impl Matcher {
         Arc::as_ptr(&self.automaton.accepts).addr() as u64
     }
 
-    /// Matches a path to an endpoint of the method. HEAD falls back to the endpoints of GET.
+    /// Matches a path to an endpoint of the method. HEAD also uses the endpoints of GET.
     #[inline(always)]
     pub fn find(&self, method: &str, path: &str) -> Match {
         let bytes = path.as_bytes();
@@ -290,6 +290,11 @@ struct Walk<'a> {
 }
 
 impl Accept {
+    /// Like `path::serves`, for the number of a method.
+    fn serves(&self, method: u16) -> bool {
+        self.method == method || (self.method == GET && method == HEAD)
+    }
+
     #[inline(always)]
     fn target(&self) -> Target {
         Target { cell: self.cell, needed: self.needed, route: self.route }
@@ -349,7 +354,8 @@ impl Table {
         }
     }
 
-    /// Returns the endpoint of a method in a final state. HEAD falls back to GET (AG-4).
+    /// Returns the endpoint of a method in a final state. A state has one for HEAD only if no
+    /// endpoint of GET is more specific (AG-4).
     #[inline(always)]
     fn endpoint_of(&self, state: u32, method: Option<u16>) -> Option<&Accept> {
         let accepts = self.accepts_of(state);

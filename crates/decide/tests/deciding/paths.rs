@@ -69,6 +69,31 @@ fn case_keycloak_52836_semicolon_parameters_dont_reach_another_endpoint() {
     answers(&state, "HEAD", &all);
 }
 
+/// oathkeeper #157, #1196: servers answer HEAD with the handler of GET.
+#[test]
+fn case_oathkeeper_157_a_broad_head_endpoint_does_not_open_a_protected_get() {
+    let state = scene(&[
+        ("GET", "/c/{rest+}", "Customer"),
+        ("HEAD", "/c/{rest+}", "Customer"),
+        ("GET", "/c/pay/{id}", "Staff"),
+        ("GET", "/c/tax/{id}", "Staff"),
+        ("HEAD", "/c/tax/{id}", "Customer"),
+        ("HEAD", "/c/pay/status", "Customer"),
+    ]);
+    answers(
+        &state,
+        "HEAD",
+        &[
+            ("/c/pay/7", Reason::ResourceNone),
+            ("/c/pay/7%20a", Reason::ResourceNone),
+            ("/c/PAY/7", Reason::PathMalformed),
+            ("/c/news", PERMIT),
+            ("/c/tax/7", PERMIT),
+            ("/c/pay/status", PERMIT),
+        ],
+    );
+}
+
 /// fastify #5050: up to version 4, all that follows a `;` is taken for the query.
 #[test]
 fn case_fastify_5050_a_semicolon_hides_no_segments() {

@@ -11,7 +11,7 @@ mod template;
 pub use readings::{fold, readings, suffixes};
 pub use template::{
     Part, Template, TemplateNote, canonical_segments, covers, example, method_and_parts,
-    parts_meet, takes_calls, template, unheard_of,
+    parts_meet, serves, takes_calls, template, unheard_of,
 };
 pub use template::{TAIL, fill};
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use bailiwick_decide::evaluate::{endpoints, matched, nearness};
 use bailiwick_model::ids::{EndpointId, GroupId, ResourceId};
 use bailiwick_model::limits::EXAMPLES_MAX;
-use bailiwick_model::path::{RequestPath, canonical_segments};
+use bailiwick_model::path::{RequestPath, canonical_segments, serves};
 use bailiwick_model::platform::Platform;
 use bailiwick_model::report::explain::{Explanation, Miss, Step};
 use bailiwick_model::request::{Reason, Request, Verdict};
@@ -116,7 +116,7 @@ fn closest(
             .count()
     };
     let mut best: Option<(usize, &EndpointId)> = None;
-    for endpoint in endpoints(platform, org).filter(|endpoint| endpoint.method() == method) {
+    for endpoint in endpoints(platform, org).filter(|endpoint| serves(endpoint.method(), method)) {
         let count = shared(endpoint.id());
         if count > best.map_or(0, |(count, _)| count) {
             best = Some((count, endpoint.id()));

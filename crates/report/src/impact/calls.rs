@@ -13,7 +13,7 @@ use bailiwick_decide::evaluate::{MatchedEndpoint, endpoints};
 use bailiwick_decide::index::matcher::{Match, Matcher, Source, Target};
 use bailiwick_model::access::Levels;
 use bailiwick_model::ids::EndpointId;
-use bailiwick_model::path::{Part, canonical_segments, example};
+use bailiwick_model::path::{Part, canonical_segments, example, serves};
 
 use super::Side;
 
@@ -69,9 +69,9 @@ impl<'a> Template<'a> {
         self.sides.iter().any(Option::is_none)
     }
 
-    /// Returns whether the template is used for a method. HEAD also uses GET's endpoints (AG-4).
+    /// Returns whether the template is used for a method.
     fn is_for(&self, method: &str) -> bool {
-        self.method == method || (self.method == "GET" && method == "HEAD")
+        serves(self.method, method)
     }
 
     fn has_tail(&self) -> bool {

@@ -149,19 +149,14 @@ impl Routes {
         Self { all, parameter_first: source.planted(Plant::ParameterFirst) }
     }
 
-    /// The endpoint of a call. HEAD has rows of its own, else GET's.
+    /// The endpoint of a call. HEAD also has GET's rows, and its own wins a tie.
     pub fn find(&self, method: &str, path: &str) -> Option<Reached> {
-        let path = segments(path)?;
-        self.of_method(method, &path)
-            .or_else(|| if method == "HEAD" { self.of_method("GET", &path) } else { None })
-    }
-
-    fn of_method(&self, method: &str, path: &[String]) -> Option<Reached> {
+        let path = &segments(path)?;
         let fits = |route: &&Owned| {
             let same = |(wanted, given): (&Option<String>, &String)| {
                 wanted.as_ref().is_none_or(|wanted| wanted == given)
             };
-            route.method == method
+            (route.method == method || (route.method == "GET" && method == "HEAD"))
                 && route.segments.len() == path.len()
                 && route.segments.iter().zip(path).all(same)
         };
@@ -173,7 +168,7 @@ impl Routes {
                 .map(|segment| segment.is_none() != self.parameter_first)
                 .collect::<Vec<bool>>()
         };
-        let best = self.all.iter().filter(fits).min_by_key(rank)?;
+        let best = self.all.iter().filter(fits).min_by_key(|it| (rank(it), it.method != method))?;
         let last = best.segments.iter().zip(path).rfind(|(wanted, _)| wanted.is_none());
         Some(Reached { last: last.map(|(_, given)| given.clone()), ..best.reached.clone() })
     }

@@ -154,11 +154,11 @@ fn determine<'a>(trie: &[Node<'a>], budget: Budget) -> Option<(Vec<Node<'a>>, bo
             state.parameter = Some(subsets.intern(after_other)?);
         }
 
-        // The nodes are in order of precedence, so the first endpoint of each method wins.
-        for accept in nodes.iter().flat_map(|node| &node.accepts) {
-            if state.accepts.iter().all(|known| known.method != accept.method) {
-                state.accepts.push(*accept);
-            }
+        // The nodes are in order of precedence, so the first that serves a method has its endpoint.
+        for node in &nodes {
+            let is_new = |it: &&Accept| !state.accepts.iter().any(|known| known.serves(it.method));
+            let new: Vec<Accept> = node.accepts.iter().filter(is_new).copied().collect();
+            state.accepts.extend(new);
         }
         states.push(state);
     }

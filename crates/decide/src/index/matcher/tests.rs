@@ -1,7 +1,7 @@
 //! Tests that the automaton and the trie match the same endpoints as a comparison with every
 //! template.
 
-use bailiwick_model::path::{Part, RequestPath, canonical_segments, fold, readings};
+use bailiwick_model::path::{Part, RequestPath, canonical_segments, fold, readings, serves};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;
@@ -104,7 +104,7 @@ fn winners(rows: &[Row], method: &str, path: &str, folds: bool) -> Vec<usize> {
     let spelt = |text: &str| if folds { fold(text) } else { text.to_owned() };
     let path = spelt(path);
     let given: Vec<&str> = if path.is_empty() { Vec::new() } else { path.split('/').collect() };
-    let of_method = rows.iter().enumerate().filter(|(_, row)| row.method == method);
+    let of_method = rows.iter().enumerate().filter(|(_, row)| serves(row.method, method));
     let templates: Vec<(usize, String)> =
         of_method.map(|(at, row)| (at, spelt(&row.template))).collect();
     let ranked = templates.iter().filter_map(|(at, template)| {
@@ -116,24 +116,17 @@ fn winners(rows: &[Row], method: &str, path: &str, folds: bool) -> Vec<usize> {
             .iter()
             .zip(&given)
             .all(|(part, given)| *part == Part::Tail || (!given.is_empty() && part.takes(given)));
-        (long_enough && fits).then_some((parts, *at))
+        (long_enough && fits).then_some(((parts, rows[*at].method != method), *at))
     });
     let ranked: Vec<_> = ranked.collect();
-    let best = ranked.iter().map(|(parts, _)| parts).min().cloned();
-    ranked.into_iter().filter(|(parts, _)| Some(parts) == best.as_ref()).map(|(_, at)| at).collect()
+    let best = ranked.iter().map(|(rank, _)| rank).min().cloned();
+    ranked.into_iter().filter(|(rank, _)| Some(rank) == best.as_ref()).map(|(_, at)| at).collect()
 }
 
 /// Returns the match according to the rules, computed from every row.
 fn expected(rows: &[Row], method: &str, path: &str) -> Match {
     let Some(request) = RequestPath::parse(path) else { return Match::Malformed };
-    let winners = |path: &str, folds: bool| {
-        let own = winners(rows, method, path, folds);
-        if own.is_empty() && method == "HEAD" {
-            self::winners(rows, "GET", path, folds)
-        } else {
-            own
-        }
-    };
+    let winners = |path: &str, folds: bool| winners(rows, method, path, folds);
     let Some(ours) = winners(&request.decoded(), false).first().copied() else {
         return Match::Unknown;
     };
@@ -161,6 +154,24 @@ proptest! {
                 let expected = expected(&rows, method, path);
                 prop_assert_eq!(automaton.find(method, path), expected, "{} {}", method, path);
                 prop_assert_eq!(trie.find(method, path), expected, "trie: {} {}", method, path);
+            }
+        }
+    }
+
+    #[test]
+    fn ag_4_head_differs_from_get_only_by_an_endpoint_that_is_as_specific(rows in rows(), paths in vec(path(), 1..20)) {
+        let row = |found: Match| rows.iter().enumerate().find(|(at, _)| found == Match::Endpoint(target(*at)));
+        let is_as_specific = |one: &Row, other: &Row| canonical_segments(&one.template).le(canonical_segments(&other.template));
+
+        for matcher in [Matcher::new(sources(&rows)), build(sources(&rows), TRIE)] {
+            for path in &paths {
+                let head = matcher.find("HEAD", path);
+                let Some((_, decides)) = row(head).filter(|_| head != matcher.find("GET", path)) else { continue };
+
+                // The handler that a server would run for GET, even if that path is ambiguous.
+                let handlers = winners(&rows, "GET", &RequestPath::parse(path).unwrap().decoded(), false);
+                prop_assert_eq!(decides.method, "HEAD", "{}", path);
+                prop_assert!(handlers.iter().all(|at| is_as_specific(decides, &rows[*at])), "{}", path);
             }
         }
     }

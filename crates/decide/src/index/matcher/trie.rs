@@ -6,7 +6,7 @@ use std::sync::Arc;
 use bailiwick_model::path::{Part, RequestPath, fold, readings};
 
 use super::scan::next_segment;
-use super::{Accept, GET, HEAD, Match, ROOT, Table};
+use super::{Accept, GET, Match, ROOT, Table};
 
 /// The trie of the templates as they are, and that of the case-folded templates.
 #[derive(Debug)]
@@ -59,10 +59,12 @@ impl Trie {
 
     /// Returns the best endpoints for a decoded path. There can be several only if case is ignored.
     fn winners(&self, method: Option<u16>, path: &str) -> impl Iterator<Item = &Accept> {
-        let of = |method: u16| Some((self.descend(method, path, ROOT, 0)?, method));
-        let found =
-            method.and_then(of).or_else(|| if method == Some(HEAD) { of(GET) } else { None });
+        let found = method.and_then(|method| Some((self.descend(method, path, ROOT, 0)?, method)));
+
         found.into_iter().flat_map(|(accepts, method)| {
+            // Only HEAD can end in a state that lacks an endpoint of its own.
+            let has_own = accepts.iter().any(|accept| accept.method == method);
+            let method = if has_own { method } else { GET };
             accepts.iter().filter(move |accept| accept.method == method)
         })
     }
@@ -72,7 +74,7 @@ impl Trie {
     fn descend(&self, method: u16, path: &str, state: u32, at: usize) -> Option<&[Accept]> {
         let end_in = |state: u32| {
             Some(self.table.accepts_of(state))
-                .filter(|accepts| accepts.iter().any(|accept| accept.method == method))
+                .filter(|accepts| accepts.iter().any(|accept| accept.serves(method)))
         };
         if at > path.len() || path.is_empty() {
             return end_in(state);

@@ -224,13 +224,20 @@ pub fn method_and_parts(id: &str) -> (&str, Vec<Part<'_>>) {
     (method, canonical_segments(template).collect())
 }
 
-/// Returns whether an org's endpoint gets some calls that an endpoint of the platform would get
-/// without it. Both are given as `method_and_parts`.
+/// Returns whether an endpoint with the method `own` can get calls with the method `called`. Servers
+/// answer HEAD with the handler of GET (AG-4).
+pub fn serves(own: &str, called: &str) -> bool {
+    own == called || (own == "GET" && called == "HEAD")
+}
+
+/// Returns whether an org's endpoint may get some calls that an endpoint of the platform would get
+/// without it. Both are given as `method_and_parts`. A HEAD endpoint counts however broad it is,
+/// because the preceding release prefers it to every GET endpoint.
 pub fn takes_calls(
     (method, own): &(&str, Vec<Part<'_>>),
     (other, theirs): &(&str, Vec<Part<'_>>),
 ) -> bool {
-    let wins = method == other && own <= theirs || *method == "HEAD" && *other == "GET";
+    let wins = (serves(method, other) && own <= theirs) || (*method == "HEAD" && *other == "GET");
     wins && parts_meet(own, theirs)
 }
 
