@@ -66,7 +66,7 @@ impl Config {
                 return Err(format!("cannot read `tls.{key}` {path:?}: {error}"));
             }
         }
-        Ok(())
+        self.tls.check_peer_ca()
     }
 
     fn resolve_with(

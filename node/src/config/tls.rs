@@ -1,6 +1,6 @@
 //! Which TLS files a node uses for its clients and for its peers.
 
-use bailiwick_rpc::tls::{KeyFiles, NodeFiles, NodeSettings};
+use bailiwick_rpc::tls::{KeyFiles, NodeFiles, NodeSettings, read_certificates};
 
 use super::Tls;
 
@@ -15,6 +15,23 @@ impl Tls {
         };
         let callers = NodeFiles { ca: self.ca.clone(), own };
         NodeSettings { callers, peers, peer_name: self.peer_name.clone() }
+    }
+
+    /// If an intermediate CA has issued the node's certificate, the root in `ca` may have others,
+    /// whose users could pose as nodes. Unreadable files are reported when they are loaded.
+    pub(super) fn check_peer_ca(&self) -> Result<(), String> {
+        let peers = self.settings().peers;
+        let chain = read_certificates(&peers.own.certificate).unwrap_or_default();
+        let trusted = read_certificates(&peers.ca).unwrap_or_default();
+
+        let has_intermediate = chain.iter().skip(1).any(|issuer| !trusted.contains(issuer));
+        if self.peer_ca.is_some() || !has_intermediate {
+            return Ok(());
+        }
+        Err("`tls.peer_ca` is required, because every intermediate CA of `tls.ca` could issue a \
+             node's certificate: set it to the cluster's own intermediate, or to the root if that \
+             serves only this cluster"
+            .to_owned())
     }
 
     pub(super) fn check(&self) -> Result<(), String> {

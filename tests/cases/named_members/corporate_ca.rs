@@ -81,10 +81,15 @@ async fn only_the_peer_ca_can_issue_a_node_certificate() {
         Cli::bare(&settings.node_program, home).run(&["operator", id, "--config", &config])
     };
 
+    let config = configure("node").display().to_string();
+    let ran = Cli::bare(&settings.node_program, home).run(&["check-config", "--config", &config]);
+    assert!(ran.code == 1 && ran.stderr.contains("`tls.peer_ca` is required"), "{ran}");
+
+    node.set_env("BAILIWICK_TLS_PEER_CA", ca.to_str());
     start().await;
     for stem in ["other-shared", "other-n1"] {
         let ran = request_token(stem, stem);
-        assert_eq!(ran.code, 0, "without `peer_ca`, every intermediate of the root counts: {ran}");
+        assert_eq!(ran.code, 0, "every intermediate of the root counts: {ran}");
     }
 
     assert!(node.stop(BOUND).success());
