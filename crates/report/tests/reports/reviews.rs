@@ -402,7 +402,8 @@ fn um_37_a_batch_records_that_the_rights_of_a_removed_user_have_ended() {
 fn um_38_a_right_is_unused_only_if_the_observation_proves_it() {
     let world = reviewing("org");
     let (org, review) = (world.acme_state(), id("q4"));
-    let (created, mut usage) = (org.users["sam"].meta.created_at, ObservedUsage::default());
+    let (created, mut usage) = (org.users["sam"].meta.updated_at, ObservedUsage::default());
+    assert!(org.users["sam"].meta.created_at < created, "the right is newer than its user");
     let last_uses = |usage: &ObservedUsage, unused_days, days_later: u64| {
         let mut page = page(&world, "nor").unwrap();
         let filter = ItemFilter { unused_days, ..ItemFilter::default() };

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::ids::{ReviewId, Tick};
-use crate::object::User;
+use crate::ids::{ObjectId, ReviewId, Tick};
+use crate::object::{AttachmentKind, User};
 use crate::reach::Reach;
 use crate::report::reviews::{ItemFilter, ReviewItem, ReviewPage};
 use crate::report::usage::Used;
@@ -70,9 +70,17 @@ fn last_use(
             LastUse::Unknown
         }
         (Some(last), _, _) => LastUse::At(*last),
-        (None, Some(since), Some(user)) => LastUse::NoneSince(since.max(user.meta.created_at)),
+        (None, Some(since), Some(user)) => LastUse::NoneSince(since.max(last_change(org, user))),
         (None, _, _) => LastUse::Unknown,
     }
+}
+
+/// An assignment does not record when it was made, so any right may be as new as the last change of
+/// its user.
+fn last_change(org: &OrgState, user: &User) -> Tick {
+    let id = ObjectId::User(user.org.clone(), user.id.clone());
+    let placed = org.attachments.get(&id, AttachmentKind::PlacedMemberships);
+    placed.map_or(user.meta.updated_at, |it| it.meta.updated_at.max(user.meta.updated_at))
 }
 
 /// A user's memberships of a group are recorded together, so a use may be that of one which the
