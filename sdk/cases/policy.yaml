@@ -157,7 +157,8 @@ scopes:
   claim.archive: { description: Archived claims }
   voucher.large: { description: Large vouchers }
 action-tables:
-  # The first row that matches applies, so the filters of later rows have negated tests.
+  # The first row that matches applies, so the filters of later rows rule out the earlier ones: with
+  # `!=`, or with a negated test if the property is optional.
   claim:
     rows:
       - action: view
@@ -166,10 +167,10 @@ action-tables:
         when: { of: resource, property: state, equals: archived }
         scopes: [claim.archive]
       - action: edit
-        when: { of: resource, property: locked, equals: true }
+        when: { of: resource, property: locked, equals: true, optional: true }
         scopes: [claim.archive]
       - action: edit
-        when: { of: resource, property: priority, equals: 1 }
+        when: { of: resource, property: priority, equals: 1, optional: true }
         scopes: [claim.claim_manage]
       - action: edit
         scopes: [claim.claim_manage, claim.claim_manageOwn]
@@ -185,17 +186,17 @@ action-tables:
   sample:
     rows:
       - action: except-unless
-        when: { of: resource, property: v, equals: open }
+        when: { of: resource, property: v, equals: open, optional: true }
         scopes: [sample.sample_manage]
       - action: except-unless
         scopes: [sample.sample_read]
       - action: number-unless
-        when: { of: resource, property: v, equals: 20 }
+        when: { of: resource, property: v, equals: 20, optional: true }
         scopes: [sample.sample_manage]
       - action: number-unless
         scopes: [sample.sample_read]
       - action: boolean-unless
-        when: { of: resource, property: v, equals: true }
+        when: { of: resource, property: v, equals: true, optional: true }
         scopes: [sample.sample_manage]
       - action: boolean-unless
         scopes: [sample.sample_read]

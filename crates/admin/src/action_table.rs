@@ -10,6 +10,9 @@ use serde_json::Value;
 
 use crate::yaml::{self, Budget, YamlError};
 
+/// Precedes a condition whose property a request may omit.
+const OPTIONAL: &str = "optional ";
+
 /// A row can't be parsed.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[error(
@@ -53,7 +56,8 @@ fn parse_condition(text: &str) -> Result<Condition, RowSyntaxError> {
     let error =
         |problem: &str| RowSyntaxError(format!("condition `{}` {problem}", abbreviate(text)));
     let (path, value) = text.split_once('=').ok_or_else(|| error("has no `=`"))?;
-    let (of, property) = match path.trim().split_once('.') {
+    let marked = path.trim_start().strip_prefix(OPTIONAL);
+    let (of, property) = match marked.unwrap_or(path).trim().split_once('.') {
         Some(("resource", property)) => (PropertySource::Resource, property),
         Some(("action", property)) => (PropertySource::Action, property),
         _ => return Err(error("must start with `resource.` or `action.`")),
@@ -64,7 +68,8 @@ fn parse_condition(text: &str) -> Result<Condition, RowSyntaxError> {
             "can test only one property for equality with a constant; put the value in double quotes to match it",
         ));
     }
-    Ok(Condition { of, property: property.trim().into(), equals: parse_scalar(value) })
+    let equals = parse_scalar(value);
+    Ok(Condition { of, property: property.trim().into(), equals, optional: marked.is_some() })
 }
 
 /// Whether an unquoted value looks like a keyword, a property, a comparison, a range or a second
@@ -121,7 +126,8 @@ fn format_condition(when: &Condition) -> String {
         }
         Scalar::Text(text) => Value::from(&**text).to_string(),
     };
-    format!("{}.{}={value}", when.of, when.property)
+    let mark = if when.optional { OPTIONAL } else { "" };
+    format!("{mark}{}.{}={value}", when.of, when.property)
 }
 
 #[cfg(test)]
@@ -137,6 +143,7 @@ mod tests {
             ("read=a.read,a.manage", None),
             ("pay=a.pay if resource.sum <= 5 and creator != subject", None),
             ("write[resource.status=archived]=a.archive", text("archived")),
+            ("write[optional resource.status=archived]=a.archive", text("archived")),
             ("write[resource.status=a]=b]=a.archive", text("a]=b")),
             ("delete[action.soft=true]=a.manage", Some(Scalar::Bool(true))),
             ("delete[action.soft=\"true\"]=a.manage", text("true")),

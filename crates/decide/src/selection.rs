@@ -34,6 +34,10 @@ use super::request::Obligations;
 /// denied, and it is still checked for an unknown or suspended subject or place.
 const NO_SCOPE: Ask<'static> = Ask::Scope { scope: "" };
 
+/// The detail of a denial that the request could avoid by naming its place.
+const NO_PLACE: &str =
+    "the request names no place, and the subject has this right only at some places";
+
 /// The action and the resource of a request, parsed.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Asked<'a> {
@@ -357,15 +361,20 @@ impl<'a> Selected<'a> {
         }
     }
 
-    /// Says which test has failed, and on which value.
+    /// Says which test has failed, and on which value, or that an action lacks its place.
     pub fn detail(&self, decision: Decision) -> Option<String> {
+        let lacks_place =
+            decision.reason == Reason::OutOfScope && self.request.context.place.is_none();
+        if lacks_place && self.target.action().is_some() {
+            return Some(NO_PLACE.to_owned());
+        }
         self.failure(decision).map(|failure| failure.to_string())
     }
 
     /// The resource for logs, without the values of properties. `None` for an endpoint or a module.
     pub fn label(&self, decision: Decision) -> Option<String> {
         match (&self.target.asks, self.request.ask) {
-            (Asks::Action(action), _) if action.is_additive() || self.origin.is_none() => {
+            (Asks::Action(action), ask) if action.is_additive() || ask == NO_SCOPE => {
                 let mut label = action_resource::label(action.entity, action.name);
                 label.extend(self.failure(decision).map(|failure| failure.fragment()));
                 Some(label)

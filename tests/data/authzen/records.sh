@@ -11,14 +11,15 @@ grant() {
     acme user-group members add "$name" "$1"
 }
 
-# The fixture of the certification scenario. Bob's role `admin` is the scope `record.archive`.
+# The fixture of the certification scenario. Bob's role `admin` is the scope `record.archive`. Its
+# requests for an ordinary record have no status.
 operator org create acme --name Acme --owner ada
 acme access-control entity create record
 acme access-control scope create record.archive
 acme access-control scope create record.purge
 acme access-control entity actions set record \
     --row read=record.record_read \
-    --row 'write[resource.status=archived]=record.archive' \
+    --row 'write[optional resource.status=archived]=record.archive' \
     --row write=record.record_manage \
     --row 'delete[action.soft=true]=record.record_manage' \
     --row delete=record.purge

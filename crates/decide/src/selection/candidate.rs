@@ -3,7 +3,7 @@
 use std::cmp::{Ordering, Reverse};
 
 use bailiwick_model::alternatives::Origin;
-use bailiwick_model::request::{Ask, Decision, Subject, Verdict};
+use bailiwick_model::request::{Ask, Decision, Reason, Subject, Verdict};
 
 use super::facts::SubjectFacts;
 use crate::evaluate::nearness;
@@ -31,8 +31,8 @@ struct Gap {
     distance: u128,
 }
 
-/// Prefers an alternative that the subject holds, then one whose tests hold or come nearest. Tests
-/// are evaluated only to tell candidates apart.
+/// Prefers an alternative that the subject holds, then one that it holds elsewhere, then one whose
+/// tests hold or come nearest. Tests are evaluated only to tell candidates apart.
 pub(super) fn best<'a>(
     candidates: impl Iterator<Item = Candidate<'a>>,
     subject: Subject<'_>,
@@ -40,6 +40,7 @@ pub(super) fn best<'a>(
 ) -> Option<Candidate<'a>> {
     candidates.min_by(|left, right| {
         (left.decision.verdict().cmp(&right.decision.verdict()))
+            .then_with(|| left.is_foreign().cmp(&right.is_foreign()))
             .then_with(|| compare_tests(left.origin, right.origin, facts))
             .then_with(|| left.rank(subject).cmp(&right.rank(subject)))
     })
@@ -56,6 +57,12 @@ impl<'a> Candidate<'a> {
     /// Whether the subject holds the alternative, regardless of its tests.
     pub fn is_held(&self) -> bool {
         self.decision.verdict() == Verdict::Permit
+    }
+
+    /// Whether the subject holds the alternative at no place. It is then meant for other people,
+    /// and explains a denial less than one of the subject's own, even if its tests hold.
+    fn is_foreign(&self) -> bool {
+        self.decision.reason == Reason::ScopeMissing
     }
 
     /// The best candidate has the lowest rank. A rule wins a tie, if the subject can hold rules.

@@ -5,7 +5,7 @@ use std::cell::OnceCell;
 
 use bailiwick_model::access_rule::AccessRule;
 use bailiwick_model::alternatives::Origin;
-use bailiwick_model::condition::{Date, Facts, LocalTime, MinuteOfWeek, Property, Value};
+use bailiwick_model::condition::{Date, Facts, LocalTime, MinuteOfWeek, Property, Test, Value};
 use bailiwick_model::ids::{StoreCode, Tick};
 use bailiwick_model::object::Store;
 use bailiwick_model::place::{Place, cover};
@@ -78,7 +78,18 @@ impl<'a> SubjectFacts<'a> {
 
     /// Whether the request meets an alternative's tests, and is not excepted.
     pub fn meets(&self, origin: Origin<'_>) -> bool {
-        !self.is_excepted(origin) && origin.tests().all(|test| test.holds(self))
+        !self.is_excepted(origin)
+            && origin.tests().all(|test| test.holds(self))
+            && self.unmet_selector(origin).is_none()
+    }
+
+    /// The test that keeps a row from applying, because the request lacks a property that selects
+    /// among the rows.
+    pub fn unmet_selector(&self, origin: Origin<'_>) -> Option<Test> {
+        let Origin::Row(number, row) = origin else { return None };
+        let table = self.target.action()?.definition.table?;
+
+        table.selectors(number, row).find(|test| !test.holds(self))
     }
 
     /// Whether a rule has exceptions, and the request names no store outside them.

@@ -30,6 +30,8 @@ impl<'a> Failure<'a> {
             let mut places = origin.exceptions().chunks(1);
             let applying = places.find(|place| facts.is_outside(place) == Some(false));
             Test::Outside(applying.unwrap_or_default().to_vec())
+        } else if let Some(selector) = facts.unmet_selector(origin) {
+            selector
         } else {
             let selectors = origin.tests().filter(|test| test.is_selector());
             selectors.chain(origin.tests()).find(|test| !test.holds(&facts))?.clone()

@@ -1,10 +1,13 @@
 //! Action tables, which let an application keep its own action names for an entity. A table only
 //! selects the scopes that a request asks for, so it does not affect the index.
 
+mod stored_rows;
+
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
+use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 
 use crate::condition::{
@@ -27,6 +30,7 @@ pub struct Table {
     /// The properties that rows may test.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub properties: BTreeMap<Property, PropertyType>,
+    #[serde(with = "stored_rows")]
     pub rows: Vec<Row>,
 }
 
@@ -46,13 +50,17 @@ pub struct Row {
     pub scopes: Vec<ScopeId>,
 }
 
-/// An equality test on a property of the request. A missing property fails it.
+/// An equality test on a property of the request.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Condition {
     pub of: PropertySource,
     pub property: Arc<str>,
     pub equals: Scalar,
+    /// Whether a request that lacks the property, or has it in another type, goes on to the later
+    /// rows. Otherwise they do not apply to it, because this row might be the stricter one.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub optional: bool,
 }
 
 /// The part of a request that has a property.
@@ -82,20 +90,38 @@ impl Table {
         self.rows.iter().flat_map(|row| &row.require).any(Test::reads_time)
     }
 
-    /// The rows that can decide a request if they meet what they require, with their numbers.
+    /// The rows that a request does not rule out, with their numbers. Such a row applies if the
+    /// request meets its [selectors](Self::selectors) and what it requires.
     pub fn rows_for(
         &self,
         action: &str,
         properties: &Properties,
     ) -> impl Iterator<Item = (usize, &Row)> {
-        let is_selected = move |(_, row): &(usize, &Row)| {
-            *row.action == *action && row.when.as_ref().is_none_or(|it| it.test().holds(properties))
+        let is_additive = self.is_additive();
+        let matches =
+            move |row: &Row| row.when.as_ref().map_or(Some(true), |it| it.result(properties));
+
+        (1..)
+            .zip(&self.rows)
+            .filter(move |(_, row)| *row.action == *action && matches(row) != Some(false))
+            .take_while_inclusive(move |(_, row)| is_additive || matches(row).is_none())
+    }
+
+    /// The tests that select the row with this number: its own `when`, and for each earlier one
+    /// that is not optional, that the property has another value.
+    pub fn selectors(&self, number: usize, row: &Row) -> impl Iterator<Item = Test> {
+        let required = move || self.earlier_conditions(number, row).filter(|it| !it.optional);
+
+        // A property has one value, so a test of it also rules out the values of other types.
+        let is_implied = move |condition: &Condition| {
+            let first = required().find(|it| it.has_property_of(condition));
+            row.when.as_ref().is_some_and(|own| own.has_property_of(condition))
+                || first.is_some_and(|it| it.value().kind() != condition.value().kind())
         };
-        (1..).zip(&self.rows).filter(is_selected).take(if self.is_additive() {
-            usize::MAX
-        } else {
-            1
-        })
+
+        let ruled_out = required().filter(move |it| !is_implied(it));
+        let own = row.when.iter().map(Condition::test);
+        own.chain(ruled_out.map(|it| Test::NotEqual(it.property(), it.value())))
     }
 
     /// Declares the properties that rows test and that are not declared yet.
@@ -109,10 +135,10 @@ impl Table {
 
     /// Each row with the requests to which it applies.
     pub fn clauses(&self) -> impl Iterator<Item = (&Row, Clause)> {
-        self.rows.iter().enumerate().map(|(at, row)| {
-            let earlier = self.rows.iter().take(at).filter(|other| other.action == row.action);
-            let unless = earlier.filter_map(|other| Some(other.when.as_ref()?.test())).collect();
-            let tests = row.when.iter().map(Condition::test).chain(row.require.clone()).collect();
+        (1..).zip(&self.rows).map(|(number, row)| {
+            let optional = self.earlier_conditions(number, row).filter(|it| it.optional);
+            let unless = optional.map(Condition::test).collect();
+            let tests = self.selectors(number, row).chain(row.require.clone()).collect();
             (row, Clause { tests, unless, is_own: false })
         })
     }
@@ -121,20 +147,45 @@ impl Table {
     pub fn scopes(&self) -> impl Iterator<Item = &ScopeId> {
         self.rows.iter().flat_map(|row| &row.scopes)
     }
+
+    /// The `when` of the rows for the same action that precede the row with this number.
+    fn earlier_conditions(&self, number: usize, row: &Row) -> impl Iterator<Item = &Condition> {
+        let earlier = self.rows.iter().take(number.saturating_sub(1));
+        earlier.filter_map(move |other| other.when.as_ref().filter(|_| other.action == row.action))
+    }
 }
 
 impl Condition {
-    pub(crate) fn test(&self) -> Test {
+    pub fn test(&self) -> Test {
+        Test::OneOf(self.property(), vec![Operand::Value(self.value())])
+    }
+
+    /// Whether the condition holds. `None` if the request does not tell.
+    fn result(&self, properties: &Properties) -> Option<bool> {
+        let wanted = self.value();
+        let given = properties.get(&self.property()).filter(|it| it.kind() == wanted.kind());
+
+        given.map(|given| *given == wanted).or(self.optional.then_some(false))
+    }
+
+    fn has_property_of(&self, other: &Self) -> bool {
+        self.of == other.of && self.property == other.property
+    }
+
+    fn property(&self) -> Property {
         let of = match self.of {
             PropertySource::Resource => Source::Resource,
             PropertySource::Action => Source::Action,
         };
-        let value = match &self.equals {
+        Property { of, name: self.property.clone() }
+    }
+
+    fn value(&self) -> Value {
+        match &self.equals {
             Scalar::Bool(value) => Value::Boolean(*value),
             Scalar::Integer(value) => Value::Number((*value).into()),
             Scalar::Text(text) => Value::Text(text.clone()),
-        };
-        Test::OneOf(Property { of, name: self.property.clone() }, vec![Operand::Value(value)])
+        }
     }
 }
 

@@ -115,7 +115,8 @@ enums! {
 // Cluster version 2.
 structs! {
     object::Attachment { org, target, value, meta }
-    action_table::Condition { of, property, equals }
+    // `stored_rows` encodes `optional` in the fields of version 2.
+    action_table::Condition { of, property, equals, optional }
     directory::Directory { places }
     directory::Link { directory, user_name, external_id, name_derived, deactivated, suspended,
         active_unassigned, email_secondary }

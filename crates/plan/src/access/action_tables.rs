@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use bailiwick_model::action_table::{Row, Scalar, Table};
+use bailiwick_model::action_table::{Condition, Row, Scalar, Table};
+use bailiwick_model::action_table_lint::RowFlaw;
 use bailiwick_model::condition::{Clause, is_time_zone};
 use bailiwick_model::ids::{EntityId, ObjectId, ScopeId};
 use bailiwick_model::limits::{
@@ -55,7 +56,7 @@ pub(crate) fn validate(
         check_in_table(table, index, row).map_err(invalid_row)?;
 
         if let Some(condition) = &row.when
-            && old_rows.iter().all(|old| old.when != row.when)
+            && old_rows.iter().flat_map(|old| &old.when).all(|old| old.test() != condition.test())
         {
             check_no_operator(&condition.property).map_err(invalid_row)?;
         }
@@ -102,7 +103,7 @@ pub(crate) fn check_unused(
         .if_any(entities.map(|attachment| &attachment.target))
 }
 
-/// Warns of the flaws of new and changed rows.
+/// Warns of new and changed rows that compare with a text that reads like a person or a property.
 pub(crate) fn warn_of_flaws(changes: &[Delta]) -> Vec<Arc<str>> {
     let mut warnings = Vec::new();
     for change in changes {
@@ -110,7 +111,8 @@ pub(crate) fn warn_of_flaws(changes: &[Delta]) -> Vec<Arc<str>> {
         let old_rows = table_in(change.before.as_ref()).map_or(&[][..], |(_, old)| &old.rows);
 
         for (number, row) in (1..).zip(&table.rows).filter(|(_, row)| !old_rows.contains(row)) {
-            for flaw in row.flaws() {
+            let flaws = row.flaws().into_iter();
+            for flaw in flaws.filter(|flaw| matches!(flaw, RowFlaw::MisleadingValue(_))) {
                 warnings.push(format!("row {number} of the table of `{entity}` {flaw}").into());
             }
         }
@@ -228,8 +230,9 @@ fn check_requirements(table: &Table, index: usize, row: &Row) -> Result<(), Stri
 
 /// Checks a row of a table whose first matching row applies.
 fn check_reachable(table: &Table, index: usize, row: &Row) -> Result<(), String> {
+    let test = |row: &Row| row.when.as_ref().map(Condition::test);
     let shadows = |other: &Row| {
-        other.action == row.action && (other.when.is_none() || other.when == row.when)
+        other.action == row.action && (other.when.is_none() || test(other) == test(row))
     };
     match table.rows.iter().take(index).position(shadows) {
         None => Ok(()),

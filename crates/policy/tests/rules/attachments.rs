@@ -51,6 +51,7 @@ fn row(action: &str, status: Option<&str>, scopes: &[&str]) -> Row {
         of: PropertySource::Resource,
         property: "status".into(),
         equals: Scalar::Text(status.into()),
+        optional: false,
     });
     Row {
         action: action.into(),
@@ -176,7 +177,7 @@ fn a_comparison_is_not_stored_as_an_equality_but_a_stored_one_may_stay() {
     let mut world = two_owners();
     let comparing = |property: &str| {
         let (of, equals) = (PropertySource::Resource, Scalar::Integer(500));
-        let when = Some(Condition { of, property: property.into(), equals });
+        let when = Some(Condition { of, property: property.into(), equals, optional: false });
         Row { when, ..row("issue", None, &["acme.stock"]) }
     };
     for property in ["amount>", "amount <", "amount!", "amount~"] {

@@ -75,11 +75,11 @@ fn table() -> impl Strategy<Value = Json> {
     );
     let additive = vec(row, 1..4)
         .prop_map(|rows| json!({"properties": {"resource.amount": "number"}, "rows": rows}));
-    let first_match = (scopes(), scopes()).prop_map(|(exact, other)| {
-        let when = json!({"of": "resource", "property": "amount", "equals": 50});
+    let first_match = (scopes(), scopes(), any::<bool>()).prop_map(|(exact, other, optional)| {
+        let when = json!({"of": "resource", "property": "amount", "equals": 50, "optional": optional});
         json!({"rows": [{"action": "issue", "when": when, "scopes": exact}, {"action": "issue", "scopes": other}]})
     });
-    prop_oneof![4 => additive, 1 => first_match]
+    prop_oneof![2 => additive, 1 => first_match]
 }
 
 fn group() -> impl Strategy<Value = Json> {

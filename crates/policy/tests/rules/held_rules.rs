@@ -253,6 +253,31 @@ fn an_explanation_says_that_a_rule_is_not_in_force() {
 }
 
 #[test]
+fn a_denial_is_explained_by_the_subjects_own_rule_rather_than_another_groups() {
+    let mut world = chain();
+    let till = terms("cashiers", "refund/issue", &["resource.amount in 0..50", "store is open"]);
+    world.ok(set_rule("till", till));
+    world.ok(rule("desk", "managers", "refund/issue", &["resource.amount in 0..500"]));
+    world.ok(loan("kim", "cashiers", "store:deal", Bounds::ALWAYS));
+
+    let explanation = explain_refund(&world, "kim", "", "20");
+    assert_eq!(explanation.reason, Reason::OutOfScope);
+    assert_eq!(
+        explanation.sentence,
+        "the request names no place, and `user:kim` holds rule:till only at some places"
+    );
+    assert!(explanation.remedies.is_empty(), "{:?}", explanation.remedies);
+
+    let limited = RuleTerms { bounds: days(0, 1), ..terms("cashiers", "refund/issue", &[]) };
+    world.ok(set_rule("till", limited));
+    world.advance_to_day(2);
+    assert_eq!(
+        explain_refund(&world, "kim", "store:york", "20").sentence,
+        "rule `till` has expired"
+    );
+}
+
+#[test]
 fn the_remedy_for_a_rule_is_a_membership_that_permits_the_request() {
     let mut world = world();
     world.ok(rule("south", "cashiers", "refund/issue", &[]));

@@ -27,9 +27,10 @@ pub fn explain_selected(state: &State, asked: &Asked<'_>, selected: &Selected<'_
     explanation.obligations = decision.obligations;
     explanation.places = selected.places(state, decision);
 
-    if let Some(detail) = selected.detail(decision) {
-        explanation.sentence = detail;
-    } else if selected.reason(decision) == DecisionReason::ActionUnknown {
+    let reason = selected.reason(decision);
+    if reason == DecisionReason::ConditionFailed {
+        explanation.sentence = selected.detail(decision).unwrap_or_default();
+    } else if reason == DecisionReason::ActionUnknown {
         explanation.sentence =
             format!("entity `{entity}` has no action `{action}` for this request");
     } else if decision.verdict() == Verdict::Permit {
@@ -49,10 +50,11 @@ fn explain_alternatives(state: &State, selected: &Selected<'_>) -> Explanation {
     let sufficient = selected.sufficient();
     let local_rules = rule::applicable(state, &sufficient);
 
-    // A rule for other places can be denied for the same reason, but explains less.
+    // A rule for other people or places can be denied for the same reason, but explains less.
     let denial = evaluate::decide(state, &selected.nearest);
-    let local = local_rules.iter().find(|it| evaluate::decide(state, it) == denial);
-    let mut explanation = explain_without_remedies(state, local.unwrap_or(&selected.nearest));
+    let own_rules = sufficient.iter().filter(|it| rule::is_held_at_another_time(state, it));
+    let shown = own_rules.chain(&local_rules).find(|it| evaluate::decide(state, it) == denial);
+    let mut explanation = explain_without_remedies(state, shown.unwrap_or(&selected.nearest));
 
     let scope = std::iter::once(lacking).chain(sufficient).find(|it| !is_rule(it));
     let requests = local_rules.iter().copied().chain(scope).collect_vec();

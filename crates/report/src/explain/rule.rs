@@ -23,12 +23,6 @@ pub fn denial(state: &State, request: &Request<'_>, reason: Reason) -> Option<St
     let bounds = org.rules.get(rule)?.terms.bounds;
     let subject = request.subject;
 
-    if reason == Reason::OutOfScope && request.context.place.is_none() {
-        return Some(format!(
-            "the request names no place, and `{subject}` does not hold rule `{rule}` in the whole \
-             organisation"
-        ));
-    }
     if reason != Reason::ScopeMissing {
         return None;
     }
@@ -42,6 +36,17 @@ pub fn denial(state: &State, request: &Request<'_>, reason: Reason) -> Option<St
     } else {
         format!("rule `{rule}` has expired")
     })
+}
+
+/// Whether the subject has the requested rule, but not in the present period.
+pub fn is_held_at_another_time(state: &State, request: &Request<'_>) -> bool {
+    let (Ask::Rule { rule }, Subject::User(user)) = (request.ask, request.subject) else {
+        return false;
+    };
+    let Some(org) = state.orgs.get(request.org) else { return false };
+
+    let mut held = org.users.get(user).into_iter().flat_map(|user| org.rules_of(user));
+    held.any(|it| it.rule.id.as_str() == rule && !it.bounds.hold(state.clock))
 }
 
 /// Selects a few requests for rules that are in force at the requested place, one for each user

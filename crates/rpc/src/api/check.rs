@@ -114,8 +114,8 @@ pub struct CheckReply {
 }
 
 impl CheckReply {
-    /// Splits `reason` into its code and, for `condition_failed`, the description of that
-    /// condition.
+    /// Splits `reason` into its code and, for an action, any description of the failed condition
+    /// or the missing place.
     pub fn reason_and_detail(&self) -> (&str, Option<&str>) {
         self.reason.split_once(": ").map_or((&self.reason, None), |(code, it)| (code, Some(it)))
     }

@@ -134,10 +134,7 @@ async fn rows(client: &Authzen) {
     let cases = [
         (escalate(json!(1)), "permit_own"),
         (escalate(json!(1.0)), "permit_own"),
-        (escalate(json!("1")), "action_unknown"),
-        (escalate(Value::Null), "action_unknown"),
-        // A condition reads the property of either the resource or the action.
-        (request("alice", bare("delete"), ("record", json!({"soft": true}))), "scope_missing"),
+        (escalate(json!(2)), "action_unknown"),
         // The rows replace the built-in actions, and their names are case-sensitive.
         (request("alice", bare("update"), bare("record")), "action_unknown"),
         (request("alice", bare("READ"), bare("record")), "action_unknown"),
@@ -148,6 +145,20 @@ async fn rows(client: &Authzen) {
         (edit("alice", "alice"), "scope_missing"),
     ];
     assert_reasons(client, &cases).await;
+
+    for (request, detail) in [
+        (escalate(json!("1")), "resource.priority is the text"),
+        (escalate(Value::Null), "resource.priority is missing"),
+        // A condition reads the property of either the resource or the action.
+        (
+            request("ada", bare("delete"), ("record", json!({"soft": true}))),
+            "action.soft is missing",
+        ),
+    ] {
+        let context = &client.json("evaluation", &[], &request).await["context"];
+        assert_eq!(context["reason"], "condition_failed", "{request}");
+        assert!(context["detail"].as_str().is_some_and(|it| it.contains(detail)), "{context}");
+    }
 }
 
 async fn names(client: &Authzen) {

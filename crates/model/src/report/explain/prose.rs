@@ -94,6 +94,11 @@ fn describe_reason(explanation: &Explanation) -> String {
         Reason::OutOfScope => {
             "the subject holds the required grant, but not at this place".to_owned()
         }
+        Reason::PermissionMissing if explanation.steps.iter().any(is_endpoint) => {
+            "the endpoint names no scope or permission, so only an access group can grant it, and \
+             users have none"
+                .to_owned()
+        }
         Reason::PermissionMissing => {
             "none of the subject's permission sets grants this permission".to_owned()
         }
@@ -143,6 +148,10 @@ fn describe_reason(explanation: &Explanation) -> String {
             format!("the node could not decide: {reason}")
         }
     }
+}
+
+fn is_endpoint(step: &Step) -> bool {
+    matches!(step, Step::Endpoint { .. })
 }
 
 fn malformed_path(path: &str) -> String {
@@ -234,6 +243,16 @@ fn deciding(explanation: &Explanation) -> Option<String> {
         .iter()
         .find_map(|step| if let Step::Ways { ways, .. } = step { Some(ways) } else { None })?;
     let mut giving = ways.iter().filter(|one| one.reason == explanation.reason);
+
+    let names_place = explanation.steps.iter().any(|step| matches!(step, Step::Place { .. }));
+    if explanation.reason == Reason::OutOfScope && !names_place {
+        return Some(format!(
+            "the request names no place, and `{}` holds {} only at some places",
+            explanation.subject,
+            giving.next()?.what
+        ));
+    }
+
     let Some(beyond) = giving.clone().find(|one| one.beyond_own) else {
         return giving.next().map(way);
     };

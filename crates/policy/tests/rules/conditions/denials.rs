@@ -106,6 +106,46 @@ fn a_wrong_type_is_named() {
     }
 }
 
+/// A shop in which the clerk lacks the scope for held payments.
+fn with_stricter_rows(conditions: &[(Json, bool)]) -> PolicyView {
+    let stricter = conditions.iter().map(|(equals, optional)| {
+        let when =
+            json!({"of": "resource", "property": "held", "equals": equals, "optional": optional});
+        json!({"action": "issue", "when": when, "scopes": ["pay.pay_manage"]})
+    });
+    let rows = stricter.chain([json!({"action": "issue", "scopes": ["pay.small"]})]);
+
+    let mut file = shop(&[]);
+    file["action-tables"]["pay"] = json!({"rows": Vec::from_iter(rows)});
+    build(file).1
+}
+
+#[test]
+fn a_missing_or_mistyped_property_skips_only_an_optional_row() {
+    let queries = ["resource.held=false", "resource.held=true", "", "resource.held=\"true\""];
+
+    for (conditions, expected) in [
+        (vec![(json!(true), false)], ["scope_missing", "condition_failed", "condition_failed"]),
+        (vec![(json!(true), true)], ["scope_missing", "permit_scope", "permit_scope"]),
+        (
+            vec![(json!(true), false), (json!("true"), false)],
+            ["scope_missing", "condition_failed", "scope_missing"],
+        ),
+    ] {
+        let view = with_stricter_rows(&conditions);
+        let [ordinary, others @ ..] = queries
+            .map(|query| check(&view, "clerk", &format!("action:pay/issue?{query}")).0.as_str());
+
+        assert_eq!((ordinary, others), ("permit_scope", expected), "{conditions:?}");
+    }
+
+    assert_eq!(
+        detail(&with_stricter_rows(&[(json!(true), false)]), "resource.hold=true"),
+        "row 2 requires resource.held != true, but resource.held is missing or cannot be read as a \
+         boolean"
+    );
+}
+
 #[test]
 fn a_new_store_without_a_time_zone_gets_a_warning() {
     let (world, _) = build(shop(&[&["time in Mon 08:00-20:00"]]));

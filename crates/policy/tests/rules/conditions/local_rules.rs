@@ -9,7 +9,7 @@ use bailiwick_policy::action_resource::parse_time;
 use bailiwick_policy::command::{Actor, Command, Field, PutMode, StoreRow, UserRow, Verb};
 use bailiwick_policy::decide::index::Index;
 use bailiwick_policy::decide::reason::DecisionReason;
-use bailiwick_policy::decide::request::{Context, Decision, Request, Subject, Verdict};
+use bailiwick_policy::decide::request::{Context, Decision, Reason, Request, Subject, Verdict};
 use bailiwick_policy::decide::selection::{Asked, Selected};
 use bailiwick_policy::decide::{decide, evaluate};
 use bailiwick_policy::ids::Tick;
@@ -203,7 +203,9 @@ fn assert_overlooks_nothing(state: &State, selected: &Selected<'_>, decision: De
     if selected.reason(decision) != DecisionReason::ConditionFailed
         && let Some(nearest) = selected.lacking(state)
     {
-        assert_eq!(decision, evaluate::decide(state, &nearest));
+        // A right that the subject holds elsewhere gives the reason, even if its tests fail.
+        let lacking = evaluate::decide(state, &nearest);
+        assert!(decision == lacking || lacking.reason == Reason::ScopeMissing, "{decision:?}");
     }
 }
 

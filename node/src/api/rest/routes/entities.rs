@@ -100,6 +100,9 @@ struct ActionCondition {
     property: Arc<str>,
     #[schemars(schema_with = "scalar")]
     equals: model::Scalar,
+    /// Lets a request that lacks the property, or has it in another type, use the later rows.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    optional: bool,
 }
 
 enumeration!(PropertySource = model::PropertySource { Resource = "resource", Action = "action" });
@@ -174,15 +177,14 @@ fn table_of(entry: &Entry) -> Option<ActionTable> {
     let AttachmentValue::ActionTable(table) = entry.attachment(AttachmentKind::ActionTable)? else {
         return None;
     };
-    let row =
-        |row: &model::Row| ActionRow {
-            action: row.action.clone(),
-            when: row.when.clone().map(|model::Condition { of, property, equals }| {
-                ActionCondition { of: of.into(), property, equals }
-            }),
-            require: row.require.iter().cloned().map(Into::into).collect(),
-            scopes: valid_list(&row.scopes),
-        };
+    let row = |row: &model::Row| ActionRow {
+        action: row.action.clone(),
+        when: row.when.clone().map(|model::Condition { of, property, equals, optional }| {
+            ActionCondition { of: of.into(), property, equals, optional }
+        }),
+        require: row.require.iter().cloned().map(Into::into).collect(),
+        scopes: valid_list(&row.scopes),
+    };
     let rows = table.rows.iter().map(row).collect();
     let properties = table.is_additive().then(|| table.properties.clone());
     Some(ActionTable { creator_property: table.creator_property.clone(), properties, rows })
@@ -193,16 +195,15 @@ fn set_table(
     current: Option<&Entry>,
     body: EntityBody,
 ) -> Result<(), Problem> {
-    let row = |row: ActionRow| model::Row {
-        action: row.action,
-        when: row.when.map(|ActionCondition { of, property, equals }| model::Condition {
-            of: of.into(),
-            property,
-            equals,
-        }),
-        require: row.require.into_iter().map(Into::into).collect(),
-        scopes: sorted(&row.scopes),
-    };
+    let row =
+        |row: ActionRow| model::Row {
+            action: row.action,
+            when: row.when.map(|ActionCondition { of, property, equals, optional }| {
+                model::Condition { of: of.into(), property, equals, optional }
+            }),
+            require: row.require.into_iter().map(Into::into).collect(),
+            scopes: sorted(&row.scopes),
+        };
 
     let stored = current.and_then(table_of);
     let has_conditions = stored.as_ref().is_some_and(|table| table.properties.is_some());
