@@ -22,8 +22,9 @@ pub struct FollowerConfig {
     pub plain_listen: Option<String>,
     pub web_listen: Option<String>,
     pub tls: FollowerTls,
-    /// Whether a machine without a hardware clock stops deciding after a reboot, until contact.
-    pub require_hardware_clock: bool,
+    /// What a machine without a hardware clock decides between a reboot and its next contact: with
+    /// `true` nothing, with `false` everything, and by default what does not depend on the time.
+    pub require_hardware_clock: Option<bool>,
     pub decision_log: Option<DecisionLog>,
     /// The log filter.
     pub log: Option<String>,

@@ -23,6 +23,15 @@ pub fn has_kept_time(hardware_clock: Option<Duration>, saved: Option<&Anchor>) -
     hardware_clock.is_some_and(|time| saved_time.saturating_sub(time) <= HARDWARE_CLOCK_LAG_MAX)
 }
 
+/// The bounds of the cluster's time. A follower permits only what holds at both.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct TimeRange {
+    pub earliest: Tick,
+    pub latest: Tick,
+    /// Whether any time between the two is possible, so that the time of day is unknown.
+    pub is_continuous: bool,
+}
+
 /// What a follower knew at one moment. Within one boot, the boot clock advances it.
 ///
 /// A forward jump of the wall clock may be an error, or follow the pause of a virtual machine. It
@@ -38,8 +47,7 @@ pub struct Anchor {
     steady_wall: Duration,
     since_boot: Duration,
     boot_id: Option<Arc<str>>,
-    /// Whether the machine has just rebooted without a hardware clock, and has not reached a node.
-    /// Setting the clock then tells how long it was off, and is no jump.
+    /// Whether the machine has rebooted without a hardware clock, and has not reached a node since.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     awaits_time: bool,
 }
@@ -65,12 +73,11 @@ impl Anchor {
         boot_id: Option<Arc<str>>,
         has_hardware_clock: bool,
     ) -> Option<Self> {
-        let has_rebooted = self.predates_boot(boot_id.as_deref());
-        let may_be_unset = if has_rebooted { !has_hardware_clock } else { self.awaits_time };
-        let awaits_time = may_be_unset && now.boot < STARTUP;
+        let has_rebooted = self.boot_id != boot_id;
+        let awaits_time = if has_rebooted { !has_hardware_clock } else { self.awaits_time };
 
         let (elapsed, steady_wall) = if boot_id.is_some() && !has_rebooted {
-            let elapsed = self.elapsed_in_boot(now, awaits_time);
+            let elapsed = self.elapsed_in_boot(now);
             (elapsed, self.steady_wall + elapsed)
         } else {
             (now.wall.checked_sub(self.wall)?, now.wall.saturating_sub(self.jump()))
@@ -90,14 +97,19 @@ impl Anchor {
         })
     }
 
-    /// Whether the anchor is from an earlier boot than `boot_id`.
-    pub fn predates_boot(&self, boot_id: Option<&str>) -> bool {
-        self.boot_id.as_deref() != boot_id
+    /// Whether nothing reliable has measured how long the machine was switched off.
+    pub fn is_guess(&self) -> bool {
+        self.awaits_time
     }
 
     /// An upper bound for the age of the copy.
     pub fn age(&self) -> Duration {
         self.age + self.jump()
+    }
+
+    /// The time if the jump was an error, and if it was right.
+    pub fn range(&self) -> TimeRange {
+        TimeRange { earliest: self.steady_time(), latest: self.time(), is_continuous: false }
     }
 
     /// The cluster's time if the jump was an error.
@@ -110,9 +122,10 @@ impl Anchor {
         Tick((self.time + self.jump()).as_millis() as u64)
     }
 
-    fn elapsed_in_boot(&self, now: Timestamp, awaits_time: bool) -> Duration {
+    fn elapsed_in_boot(&self, now: Timestamp) -> Duration {
         let elapsed = now.boot.saturating_sub(self.since_boot);
-        if awaits_time {
+        // Setting the clock soon after the boot tells how long the machine was off, and is no jump.
+        if self.awaits_time && now.boot < STARTUP {
             elapsed.max(now.wall.saturating_sub(self.steady_wall + self.jump()))
         } else {
             elapsed

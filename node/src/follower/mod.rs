@@ -218,8 +218,10 @@ fn build_source(
 ) -> Result<Arc<Source>, BoxError> {
     let has_hardware_clock =
         clock::has_kept_time(host.hardware_clock(), disk.saved_anchor().as_ref());
-    let source =
-        Source::new(host.boot_id(), has_hardware_clock, trusts_clock(has_hardware_clock, config));
+    if !has_hardware_clock {
+        warn_of_missing_clock(config);
+    }
+    let source = Source::new(host.boot_id(), has_hardware_clock, config.require_hardware_clock);
 
     *source.machine.lock() = describe_machine(has_hardware_clock);
     source.set_blocks(Blocks::read(&config.data)?);
@@ -251,21 +253,16 @@ fn describe_machine(has_hardware_clock: bool) -> Machine {
     machine
 }
 
-fn trusts_clock(has_hardware_clock: bool, config: &FollowerConfig) -> bool {
-    if has_hardware_clock {
-        return true;
-    }
-
-    let consequence = if config.require_hardware_clock {
-        "the follower does not decide"
-    } else {
-        "the follower may permit expired grants"
+fn warn_of_missing_clock(config: &FollowerConfig) {
+    let consequence = match config.require_hardware_clock {
+        None => "the follower denies whatever depends on the time",
+        Some(true) => "the follower does not decide",
+        Some(false) => "the follower permits expired grants unless a time server sets the clock",
     };
     warn!(
         "this machine has no hardware clock, or its battery has failed: after a reboot while \
          offline, {consequence}"
     );
-    !config.require_hardware_clock
 }
 
 fn build_upstream(

@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::ids::{Revision, Tick};
-use bailiwick_policy::object::{Object, User};
+use bailiwick_policy::object::{Object, Store, User};
 use bailiwick_policy::state::State;
 
 use super::blocks::Blocks;
-use super::clock::Anchor;
+use super::clock::TimeRange;
 use super::verify::Verified;
 use crate::lease::Hash;
 
@@ -20,8 +20,9 @@ pub struct Restrictions {
 
 struct Restricted {
     parts: [Hash; 2],
-    /// The first start or end of a period that only a jump of the clock has reached.
+    /// The first start or end of a period that may or may not have been reached.
     first_skipped: Option<Tick>,
+    hides_time: bool,
     view: Arc<PolicyView>,
 }
 
@@ -34,19 +35,22 @@ impl Restrictions {
         *self = Self { blocks, latest: None };
     }
 
-    /// Returns the copy with the blocked users suspended, and without the grants that a jump of the
-    /// clock would start.
-    pub fn apply(&mut self, verified: &Verified, anchor: &Anchor) -> Arc<PolicyView> {
+    /// Returns the copy with the blocked users suspended, and without the grants that may not have
+    /// started.
+    pub fn apply(&mut self, verified: &Verified, time: TimeRange) -> Arc<PolicyView> {
         let copy = &verified.view;
         let parts = verified.terms.parts;
-        let next_flip = copy.state.flips_after(anchor.steady_time()).next().map(|(at, _)| *at);
-        let first_skipped = next_flip.filter(|at| *at <= anchor.time());
+        let next_flip = copy.state.flips_after(time.earliest).next().map(|(at, _)| *at);
+        let first_skipped = next_flip.filter(|at| *at <= time.latest);
+        let hides_time = time.is_continuous;
 
-        self.latest.take_if(|it| it.parts != parts || it.first_skipped != first_skipped);
+        self.latest.take_if(|it| {
+            (it.parts, it.first_skipped, it.hides_time) != (parts, first_skipped, hides_time)
+        });
         if let Some(latest) = &mut self.latest {
             return latest.view_at(copy.revision);
         }
-        if first_skipped.is_none() && self.blocks.is_empty() {
+        if first_skipped.is_none() && !hides_time && self.blocks.is_empty() {
             return copy.clone();
         }
 
@@ -55,11 +59,17 @@ impl Restrictions {
             state.put(&Object::User(Arc::new(User { active: false, ..user.clone() })));
         }
         if first_skipped.is_some() {
-            state = state.without_grants_after(anchor.steady_time());
+            state = state.without_grants_after(time.earliest);
+        }
+        if hides_time {
+            // No test of the time or of the opening hours holds at a store without a time zone.
+            for store in copy.state.orgs.values().flat_map(|org| org.stores.values()) {
+                state.put(&Object::Store(Arc::new(Store { details: None, ..Store::clone(store) })));
+            }
         }
 
         let view = Arc::new(PolicyView::new(state));
-        self.latest = Some(Restricted { parts, first_skipped, view: view.clone() });
+        self.latest = Some(Restricted { parts, first_skipped, hides_time, view: view.clone() });
         view
     }
 

@@ -19,7 +19,7 @@ use tokio::sync::{Notify, watch};
 use tracing::info;
 
 use super::blocks::Blocks;
-use super::clock::Anchor;
+use super::clock::{Anchor, TimeRange};
 use super::restrictions::Restrictions;
 use super::verify::Verified;
 
@@ -31,8 +31,8 @@ const BLOCKS_NAMED: usize = 20;
 pub struct Source {
     pub boot_id: Option<Arc<str>>,
     has_hardware_clock: bool,
-    /// Whether the wall clock may say how long the machine was switched off.
-    trusts_clock: bool,
+    /// The setting `require_hardware_clock`.
+    requires_clock: Option<bool>,
     /// Whether the last poll succeeded.
     pub is_connected: AtomicBool,
     /// Requests a poll that does not wait for a change.
@@ -69,11 +69,15 @@ pub enum Unusable {
 }
 
 impl Source {
-    pub fn new(boot_id: Option<String>, has_hardware_clock: bool, trusts_clock: bool) -> Self {
+    pub fn new(
+        boot_id: Option<String>,
+        has_hardware_clock: bool,
+        requires_clock: Option<bool>,
+    ) -> Self {
         Self {
             boot_id: boot_id.map(Arc::from),
             has_hardware_clock,
-            trusts_clock,
+            requires_clock,
             is_connected: AtomicBool::new(false),
             poll_now: Notify::new(),
             machine: Mutex::default(),
@@ -133,14 +137,14 @@ impl Source {
     /// The copy with the anchor for this moment, and an upper bound for its age.
     pub fn current(&self) -> Result<(Held, Duration), Unusable> {
         let Held { copy, anchor } = self.held()?;
-        if !self.trusts_clock && anchor.predates_boot(self.boot_id.as_deref()) {
-            return Err(Unusable::ClockUntrusted);
-        }
-
         let now = Timestamp::now();
         let anchor = anchor
             .advanced(now, self.boot_id.clone(), self.has_hardware_clock)
             .ok_or(Unusable::ClockBehind)?;
+        if anchor.is_guess() && self.requires_clock == Some(true) {
+            return Err(Unusable::ClockUntrusted);
+        }
+
         let age = anchor.age();
         Ok((Held { copy, anchor }, age))
     }
@@ -154,20 +158,33 @@ impl Source {
             Err(Unusable::Expired)
         }
     }
+
+    /// What the time can be. If the clock is a guess, that is any time at which the copy may be
+    /// used: from the last contact to the end of the offline period.
+    pub fn time_range(&self, Held { copy, anchor }: &Held) -> TimeRange {
+        if !anchor.is_guess() || self.requires_clock == Some(false) {
+            return anchor.range();
+        }
+
+        let earliest = copy.lease.time;
+        let latest = Tick(earliest.0 + copy.terms.offline_seconds * 1_000);
+        TimeRange { earliest, latest, is_continuous: true }
+    }
 }
 
 impl StateSource for Source {
     fn view(&self) -> Arc<PolicyView> {
-        let Ok((Held { copy, anchor }, _)) = self.usable() else { return self.empty.clone() };
-        let restricted = self.restrictions.lock().apply(&copy, &anchor);
+        let Ok((held, _)) = self.usable() else { return self.empty.clone() };
+        let time = self.time_range(&held);
+        let restricted = self.restrictions.lock().apply(&held.copy, time);
 
         let current_view = || {
             self.time_limits
-                .view_at(restricted.clone(), anchor.time())
+                .view_at(restricted.clone(), time.latest)
                 .unwrap_or_else(|_| self.empty.clone())
         };
         let view = current_view();
-        if view.state.clock.0 <= anchor.time().0 + CLOCK_TOLERANCE_MS {
+        if view.state.clock.0 <= time.latest.0 + CLOCK_TOLERANCE_MS {
             return view;
         }
 
@@ -189,12 +206,12 @@ impl StateSource for Source {
     }
 
     fn now(&self) -> Tick {
-        self.current().map_or_else(|_| wall_clock(), |(held, _)| held.anchor.time())
+        self.current().map_or_else(|_| wall_clock(), |(held, _)| self.time_range(&held).latest)
     }
 
     fn earliest_time(&self) -> Option<Tick> {
-        let (Held { anchor, .. }, _) = self.current().ok()?;
-        Some(anchor.steady_time()).filter(|it| it.0 + CLOCK_TOLERANCE_MS < anchor.time().0)
+        let TimeRange { earliest, latest, .. } = self.time_range(&self.current().ok()?.0);
+        (earliest.0 + CLOCK_TOLERANCE_MS < latest.0).then_some(earliest)
     }
 
     fn has_blocks(&self) -> bool {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use bailiwick_pdp::freshness::{Timestamp, millis_rounded_up};
+use bailiwick_pdp::freshness::{Timestamp, millis_rounded_up, wall_clock};
 use bailiwick_pdp::{Pdp, StateSource};
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::issuer::KeySource;
@@ -181,6 +181,9 @@ impl Synchroniser {
         }
 
         let consequence = match self.source.usable() {
+            Ok((held, _)) if self.source.time_range(&held).is_continuous => {
+                "the time is unknown after a reboot, so whatever depends on it is denied".to_owned()
+            }
             Ok(_) if self.source.earliest_time().is_some() => {
                 "the clock has jumped, so grants may start late and opening hours may deny"
                     .to_owned()
@@ -319,7 +322,8 @@ impl Synchroniser {
     }
 
     fn collect_uses(&mut self) {
-        let now = self.source.now();
+        // The source's own time can be the end of the offline period.
+        let now = self.source.current().map_or_else(|_| wall_clock(), |(it, _)| it.anchor.time());
         let view = self.source.view();
 
         // A grant may have started or ended since the last collection.

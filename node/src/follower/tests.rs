@@ -4,9 +4,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bailiwick_admin::policy_file::Standalone;
+use bailiwick_pdp::StateSource;
 use bailiwick_pdp::freshness::{Timestamp, wall_clock};
+use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::follower::Follower;
 use bailiwick_policy::ids::{Revision, Tick};
+use bailiwick_policy::object::{Object, Store, StoreDetails, User};
 use bailiwick_policy::report::projection::Projector;
 use bailiwick_rpc::certs::Authority;
 use bailiwick_rpc::renewal::NodeTls;
@@ -18,7 +21,7 @@ use super::blocks::Blocks;
 use super::clock::{Anchor, has_kept_time};
 use super::disk::Disk;
 use super::restrictions::Restrictions;
-use super::source::Held;
+use super::source::{Held, Source, Unusable};
 use super::verify::{Refusal, Trust, Verified};
 use crate::config::FollowerConfig;
 use crate::lease::*;
@@ -184,14 +187,81 @@ fn a_new_lease_keeps_the_view_with_blocks_and_updates_its_revision() {
     let anchor = Anchor::new(Duration::ZERO, wall_clock(), Timestamp::now(), None);
     let mut restrictions = Restrictions::default();
     restrictions.set_blocks(Blocks::read(node.directory.path()).unwrap());
-    let first = restrictions.apply(&copy, &anchor);
-    assert!(Arc::ptr_eq(&first, &restrictions.apply(&node.copy(), &anchor)));
+    let first = restrictions.apply(&copy, anchor.range());
+    assert!(Arc::ptr_eq(&first, &restrictions.apply(&node.copy(), anchor.range())));
 
     let update = node.update(|it| it.position.revision.0 = 11);
     let renewed = node.trust.verify(update, Some(7), Some(&copy)).unwrap().unwrap();
-    let view = restrictions.apply(&renewed, &anchor);
+    let view = restrictions.apply(&renewed, anchor.range());
     assert_eq!(view.revision, Revision(11));
     assert!(!view.state.orgs.values().find_map(|org| org.users.get(user)).unwrap().active);
+}
+
+/// A copy for 72 hours, whose store has a time zone. Its users `ended`, `ending` and `starting` have
+/// a membership that ends in an hour, ends in a year, and starts in an hour.
+fn copy_with_periods(node: &Node) -> Verified {
+    let mut copy = node.copy();
+    copy.terms.offline_seconds = 72 * 3_600;
+    let in_hours = |hours: u64| Some(Tick(copy.lease.time.0 + hours * 3_600_000));
+    let org = copy.view.state.orgs.values().next().unwrap();
+    let mut state = copy.view.state.clone();
+
+    let model = org.users.values().find(|user| user.more().groups.len() == 1).unwrap();
+    for (id, not_before, not_after) in [
+        ("ended", None, in_hours(1)),
+        ("ending", None, in_hours(9_000)),
+        ("starting", in_hours(1), None),
+    ] {
+        let mut more = model.more().clone();
+        for membership in &mut more.groups {
+            membership.bounds.not_before = not_before;
+            membership.bounds.not_after = not_after;
+        }
+        let user = User { id: id.parse().unwrap(), ..model.with_more(more) };
+        state.put(&Object::User(Arc::new(user)));
+    }
+
+    let details = StoreDetails { time_zone: Some("UTC".into()), ..StoreDetails::default() };
+    let store = Store::clone(org.stores.get("dover").unwrap());
+    state.put(&Object::Store(Arc::new(Store { details: Some(Arc::new(details)), ..store })));
+    Verified { view: Arc::new(PolicyView::new(state)), ..copy }
+}
+
+#[test]
+fn after_a_reboot_without_a_clock_only_what_does_not_depend_on_the_time_remains() {
+    let copy = Arc::new(copy_with_periods(&Node::new()));
+    let anchor = Anchor::new(Duration::ZERO, copy.lease.time, Timestamp::now(), Some("a".into()));
+    let start = |boot: &str, has_clock, setting, anchor: &Anchor| {
+        let source = Source::new(Some(boot.to_owned()), has_clock, setting);
+        source.publish(Ok(Held { copy: copy.clone(), anchor: anchor.clone() }));
+        source
+    };
+    let remains = |source: &Source| {
+        let view = source.view();
+        let org = view.state.orgs.values().next().unwrap();
+        let is_member = |id| !org.users.get(id).unwrap().more().groups.is_empty();
+        (["ended", "ending", "starting"].map(is_member), org.time_zone("dover").is_some())
+    };
+    let everything = ([true; 3], true);
+    let timeless = ([false, true, false], false);
+
+    assert_eq!(remains(&start("a", false, None, &anchor)), everything);
+    assert_eq!(remains(&start("b", true, None, &anchor)), everything);
+    assert_eq!(remains(&start("b", false, Some(false), &anchor)), everything);
+    let strict = start("b", false, Some(true), &anchor);
+    assert_eq!(strict.usable().err(), Some(Unusable::ClockUntrusted));
+
+    let rebooted = start("b", false, None, &anchor);
+    assert_eq!(remains(&rebooted), timeless);
+    assert_eq!(rebooted.now().0 - copy.lease.time.0, 72 * 3_600_000, "tokens have expired");
+
+    // A restart of the process has the anchor that was saved in this boot.
+    let saved = rebooted.usable().unwrap().0.anchor;
+    assert_eq!(remains(&start("b", false, None, &saved)), timeless);
+
+    let confirmed = Anchor::new(Duration::ZERO, wall_clock(), Timestamp::now(), Some("b".into()));
+    rebooted.publish(Ok(Held { copy: copy.clone(), anchor: confirmed }));
+    assert_eq!(remains(&rebooted), everything);
 }
 
 #[test]

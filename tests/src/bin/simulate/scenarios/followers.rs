@@ -143,7 +143,12 @@ async fn reboot_without_a_clock(shop: &mut Shop) {
     shop.reboot();
     assert!(shop.read().await.expect("the follower decides").staleness > stale_after);
 
-    shop.config.require_hardware_clock = true;
+    shop.config.require_hardware_clock = None;
+    shop.reboot();
+    let reasons = shop.read().await.expect("the follower decides").reasons;
+    assert!(reasons.iter().all(|it| it != "permit_group"), "emergency access may have ended");
+
+    shop.config.require_hardware_clock = Some(true);
     shop.reboot();
     assert!(shop.read().await.is_none(), "the follower trusts its clock");
 
