@@ -41,7 +41,7 @@ pub use apis::{access, cell, path, platform, scopes};
 pub use identity::{
     credential, directory, follower, former_user, issuer, provider_session, sign_in,
 };
-pub use places::{labels, place, place_set, reach, selector, tree};
+pub use places::{labels, mentions, place, place_set, reach, selector, tree};
 pub use staff::{
     admin_module, bundles, exclusion, group_sets, memberships, modules, people, permission,
     reassignment, right, temporary_places,

@@ -40,6 +40,7 @@ use self::workflow::{deferred, patch, proposals, schedules};
 use std::sync::Arc;
 
 use bailiwick_decide::authority::authorize;
+use bailiwick_decide::authority::place_view::PlaceView;
 use bailiwick_decide::authority::visibility::{Viewer, visible};
 use bailiwick_model::command::{Actor, Command, Envelope};
 use bailiwick_model::erasure::Erasure;
@@ -92,6 +93,27 @@ pub fn plan_submission(
     submission: Submission<'_>,
     now: Tick,
 ) -> Result<Plan, Rejection> {
+    let mut result = plan_directly(state, submission, now);
+
+    let has_messages = !result.as_ref().is_ok_and(|plan| plan.warnings.is_empty());
+    if has_messages
+        && let Some(viewer) = Viewer::of_actor(state, submission.actor)
+        && let Some(places) = PlaceView::of(&viewer, state)
+    {
+        redact(&mut result, &places.with_command(&submission.mutation.clone().into_command()));
+    }
+    result
+}
+
+/// Removes hidden places from the warnings of a plan, or from its rejection.
+fn redact(result: &mut Result<Plan, Rejection>, places: &PlaceView) {
+    match result {
+        Ok(plan) => places.redact_all(&mut plan.warnings),
+        Err(rejection) => places.redact_rejection(rejection),
+    }
+}
+
+fn plan_directly(state: &State, submission: Submission<'_>, now: Tick) -> Result<Plan, Rejection> {
     let mut plan = plan_with_origin(state, submission, now, Origin::Direct)?;
 
     // Warn of the pending work that the change voids. Only administrators read warnings.
@@ -241,7 +263,7 @@ fn complete(
     match (origin, mutation) {
         (Origin::Pending(proposal), _) => patch::rebase(draft, proposal, mutation)?,
         (Origin::Scheduled(differences @ [_, ..], source), _) => {
-            patch::reduce(draft, differences, source)?
+            patch::reduce(draft, mutation, differences, source)?
         }
         // An owner approves an operator's binding, which was checked when it was proposed.
         (_, Mutation::Basic(Command::Approve { .. })) => {}
@@ -273,6 +295,7 @@ fn complete(
     // Only the outermost plan fails pending work, since it has the changes of all nested ones.
     if matches!(origin, Origin::Direct) {
         deferred::fail_distrusted(draft, submission);
+        deferred::fail_resumptions(draft, submission);
     }
 
     former_users::remember(draft, mutation);

@@ -132,46 +132,21 @@ pub(crate) fn to_reply(
     let risk =
         is_assessed.then(|| planned.hazards.risk(&planned.impact, |id| visible(viewer, state, id)));
 
-    planned.examples.append_to(&mut planned.impact.people);
-    redact::impact(viewer, state, &mut planned.impact);
-
-    let rejected = planned.rejected.as_ref().map(|(index, rejection)| {
-        let mut body = rejection_body(rejection);
-        redact::examples(viewer, state, &mut body.examples);
-        (*index, body)
-    });
-
-    // A new object comes from the caller's own command, so it needs no filtering.
-    let is_visible = |change: &&Delta| {
-        change.before.as_ref().is_none_or(|object| visible(viewer, state, &object.id()))
-    };
-
+    let changes = planned.redact(viewer, state, CHANGES_LISTED);
     let mut reply = PreviewReply {
         revision: snapshot.revision(),
-        rejected,
-        changes_total: planned.changes.len() as u64,
-        changes: planned
-            .changes
-            .iter()
-            .filter(is_visible)
-            .take(CHANGES_LISTED)
-            .cloned()
-            .map(redact::secrets)
-            .collect(),
+        rejected: planned.rejected.map(|(index, rejection)| (index, rejection_body(&rejection))),
+        changes_total: changes.len() as u64,
+        changes: planned.changes.into_iter().map(redact::secrets).collect(),
         impact: planned.impact,
         digest,
-        // Planning treats hidden objects as absent, so listing them would reveal them.
-        reads: planned
-            .reads
-            .into_iter()
-            .filter(|(id, _)| state.get(id).is_none() || visible(viewer, state, id))
-            .collect(),
+        reads: planned.reads,
         warnings: planned.warnings.iter().map(ToString::to_string).collect(),
         risk,
     };
 
     abridge::preview(&mut reply);
-    (reply, planned.changes)
+    (reply, changes)
 }
 
 /// The digest of some commands and their whole impact, including what the examples omit. A change

@@ -1,8 +1,11 @@
 //! Previews commands: returns what they would do, one after the other, without executing them.
 
+mod redaction;
+
 use std::borrow::Cow;
 use std::sync::Arc;
 
+use bailiwick_decide::authority::place_view::PlaceView;
 use bailiwick_decide::authority::rule_view::RuleView;
 use bailiwick_decide::authority::visibility::{Viewer, visible};
 use bailiwick_model::codec::IdKind;
@@ -21,6 +24,7 @@ use crate::cancel;
 use crate::impact::{RelevantExamples, impact_with_notes};
 use crate::overview::schedules;
 use crate::risk::Hazards;
+pub use redaction::shows_example;
 
 /// The result of a preview.
 #[derive(Clone, Debug, Default)]
@@ -40,6 +44,8 @@ pub struct Preview {
     pub reads: Vec<(ObjectId, Revision)>,
     /// Warnings for the actor about commands that wouldn't be rejected.
     pub warnings: Vec<Arc<str>>,
+    /// The places that [`Self::redact`] may leave. `None` if none is hidden.
+    pub places: Option<PlaceView>,
 }
 
 impl Preview {
@@ -113,7 +119,9 @@ pub fn preview(
     let mut after = state.clone();
     // The state after the leading commands that take effect at once.
     let mut settled = state.clone();
-    let mut result = Preview::default();
+    let places = Viewer::of_actor(state, actor).and_then(|viewer| PlaceView::of(&viewer, state));
+    let places = places.map(|view| commands.iter().fold(view, PlaceView::with_command));
+    let mut result = Preview { places, ..Preview::default() };
 
     for (index, command) in commands.iter().enumerate() {
         cancel::checkpoint();
@@ -165,7 +173,7 @@ pub fn of_forecast(state: &State, reader: &Viewer, forecast: Forecast) -> Previe
         Err(rejection) => return Preview { rejected: Some((0, rejection)), ..Preview::default() },
     };
 
-    let mut result = Preview { changes, warnings, ..Preview::default() };
+    let mut result = Preview { changes, warnings, places: forecast.places, ..Preview::default() };
     result.remove_hidden_objects(state, &Actor::Credential(reader.credential.clone()));
     if let Some(after) = after {
         result.add_visible_impact(RuleView::of(reader, state).as_ref(), &forecast.before, &after);

@@ -8,7 +8,7 @@ use super::in_acme::{done, run};
 use crate::testing::Fake;
 
 const DAY_MS: u64 = 86_400_000;
-const REMAINS: &str = "so these remain: `user:kit in supervisors at store:north-7`";
+const ENDS: &str = "without a replacement: `user-group:supervisors at store:north-7 of user:kit`";
 
 /// `ada` and `bob` are owners, `avery` is an auditor, and `nora` is the northern admin.
 fn shop() -> Fake {
@@ -40,33 +40,33 @@ fn newest_proposal(fake: &Fake) -> String {
 }
 
 #[test]
-fn a_scheduled_move_warns_of_what_it_leaves_before_and_after_its_run() {
+fn a_scheduled_move_warns_of_what_it_ends_before_and_after_its_run() {
     let fake = shop();
     let id = done(&fake, "user move kit --to north-8 --when 1d --json").field("revision");
 
     let promotion = done(&fake, "user-group members add Supervisors kit --place north-7").stderr;
     assert_has(&promotion, &format!("the pending `schedule:{id}` warns"));
-    assert_has(&promotion, REMAINS);
-    assert_has(&done(&fake, &format!("schedule show {id}")).stderr, REMAINS);
+    assert_has(&promotion, ENDS);
+    assert_has(&done(&fake, &format!("schedule show {id}")).stderr, ENDS);
 
     let fake = fake.later(2 * DAY_MS);
     assert!(fake.run_due_schedule().unwrap().1.is_none());
     let run = fake.revision();
-    done(&fake, "user-group members remove Supervisors kit --place north-7");
+    done(&fake, "user-group members add Supervisors kit --place north-8");
 
     for read in [format!("schedule show {id}"), format!("audit show {run}")] {
-        assert_has(&done(&fake, &read).stderr, REMAINS);
-        assert_has(&read_as(&fake, "avery", &read)["warnings"].to_string(), REMAINS);
+        assert_has(&done(&fake, &read).stderr, ENDS);
+        assert_has(&read_as(&fake, "avery", &read)["warnings"].to_string(), ENDS);
     }
 }
 
 #[test]
-fn a_proposed_move_warns_of_what_it_leaves_before_and_after_its_approval() {
+fn a_proposed_move_warns_of_what_it_ends_before_and_after_its_approval() {
     let fake = shop();
     done(&fake, "user move kit --to north-8 --propose");
     done(&fake, "user-group members add Supervisors kit --place north-7");
     let show = format!("proposal show {}", newest_proposal(&fake));
-    assert_has(&done(&fake, &show).stderr, REMAINS);
+    assert_has(&done(&fake, &show).stderr, ENDS);
 
     let approver = signed_in(fake, "bob");
     done(&approver, &format!("proposal approve {}", newest_proposal(&approver)));
@@ -74,8 +74,8 @@ fn a_proposed_move_warns_of_what_it_leaves_before_and_after_its_approval() {
 
     let gone = run(&fake, &show).stderr;
     assert_has(&gone, &format!("it was approved at revision {}", fake.revision()));
-    assert_has(&gone, REMAINS);
-    assert_has(&done(&fake, &format!("audit show {}", fake.revision())).stderr, REMAINS);
+    assert_has(&gone, ENDS);
+    assert_has(&done(&fake, &format!("audit show {}", fake.revision())).stderr, ENDS);
 }
 
 #[test]

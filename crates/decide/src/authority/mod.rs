@@ -4,7 +4,8 @@
 //! Start at `authorize`, which checks a command twice. Before planning, it compares what the
 //! command needs (`requirements`) with what the actor holds (`rights`). After planning,
 //! `authorize::check_plan` passes the changed objects to `delegation` and to the files that guard
-//! one kind of object each. Reads are filtered by `visibility`, and their rules by `rule_view`.
+//! one kind of object each. Reads are filtered by `visibility`, their rules by `rule_view`, and the
+//! places in messages by `place_view`.
 
 mod action_tables;
 mod attachments;
@@ -15,6 +16,7 @@ pub mod directories;
 pub mod former_staff;
 mod group_sets;
 pub mod out_of_reach;
+pub mod place_view;
 mod placed_memberships;
 mod requirements;
 pub mod reviews;

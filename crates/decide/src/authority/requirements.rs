@@ -382,7 +382,7 @@ fn placement_requirements(change: &Delta) -> Vec<Requirement> {
 
 /// Returns the sub-module that governs a store, a zone or a concept, and its parent in each tree. A
 /// store has two: its zone and its concept.
-fn parent_places(object: &Object) -> Option<(AdminModule, Vec<Option<Place>>)> {
+pub(super) fn parent_places(object: &Object) -> Option<(AdminModule, Vec<Option<Place>>)> {
     match object {
         Object::Store(store) => Some((
             AdminModule::Stores,

@@ -14,6 +14,7 @@ use bailiwick_model::reach::Reach;
 use bailiwick_model::state::{OrgState, Rules, State};
 use bailiwick_model::temporary_places::has_time_left;
 
+use super::rights::AdminRights;
 use super::visibility::Viewer;
 
 /// The places whose rules a viewer sees: their own, and those to which they are lent.
@@ -26,14 +27,17 @@ pub struct RuleView {
 impl RuleView {
     /// `None` if no rule is hidden because of its places.
     pub fn of(viewer: &Viewer, state: &State) -> Option<Self> {
-        let rights = viewer.admin_rights(state)?;
+        Self::for_user(&viewer.admin_rights(state)?)
+    }
+
+    pub(super) fn for_user(rights: &AdminRights<'_>) -> Option<Self> {
         if rights.reaches(&Place::Org) {
             return None;
         }
 
         let mut places = rights.user.more().places.clone();
         let placed = rights.org.attachments.placed_memberships(&rights.user.id).iter();
-        let unexpired = placed.filter(|it| has_time_left(it.bounds, state.clock));
+        let unexpired = placed.filter(|it| has_time_left(it.bounds, rights.state.clock));
         places.extend(unexpired.map(|it| it.place.clone()));
         Some(Self { org: rights.user.org.clone(), reach: Reach::of_places(&places) })
     }
@@ -107,7 +111,8 @@ impl RuleView {
         places.iter().filter(|place| self.meets(org, place)).cloned().collect()
     }
 
-    fn meets(&self, org: &OrgState, place: &Place) -> bool {
+    /// Whether a place lies within, around or across the viewer's.
+    pub(super) fn meets(&self, org: &OrgState, place: &Place) -> bool {
         let shared = Reach::of_places(std::slice::from_ref(place)).and(org, &self.reach);
         !shared.places(org).is_empty()
     }

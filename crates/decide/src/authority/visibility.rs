@@ -8,7 +8,7 @@ use std::sync::Arc;
 use bailiwick_model::access_rule::AccessRule;
 use bailiwick_model::admin_module::AdminModule;
 use bailiwick_model::codec::{IdKind, reserved_org};
-use bailiwick_model::command::Actor;
+use bailiwick_model::command::{Actor, Command};
 use bailiwick_model::credential::Principal;
 use bailiwick_model::ids::{CredentialId, ObjectId, OrgCode, RuleId, StoreCode, UserId};
 use bailiwick_model::mutation::Mutation;
@@ -26,6 +26,7 @@ use imbl::{OrdMap, OrdSet};
 
 use crate::authority::authorize::{may_schedule, may_submit};
 use crate::authority::former_staff::FormerStaff;
+use crate::authority::place_view::PlaceView;
 use crate::authority::reviews::{sees_items, sees_review};
 use crate::authority::rights::AdminRights;
 use crate::evaluate::people::named_place;
@@ -422,16 +423,22 @@ fn sees_record(rights: &AdminRights<'_>, id: &RecordId) -> bool {
 /// not know the objects that it is about, unless they read everything, and never act on it.
 pub fn takes_part(rights: &AdminRights<'_>, id: &ObjectId) -> bool {
     let is_author = |user: &Option<UserId>| user.as_ref() == Some(&rights.user.id);
+    let sees_places = |command: &Command| {
+        PlaceView::for_user(rights).is_none_or(|places| !places.hides_command(command))
+    };
 
     match (id, id.classify()) {
         _ if rights.is_owner() => true,
         (ObjectId::Proposal(_, id), _) => rights.org.proposals.get(id).is_some_and(|proposal| {
-            is_author(&proposal.user) || may_submit(rights, &Mutation::from(&**proposal))
+            is_author(&proposal.user)
+                || (may_submit(rights, &Mutation::from(&**proposal))
+                    && sees_places(proposal.requested()))
         }),
         (_, IdKind::Record(RecordId::Schedule(id))) => {
             rights.org.records.schedule(id).is_some_and(|(_, schedule)| {
                 is_author(&schedule.user)
-                    || may_schedule(rights, &Mutation::from(&*schedule.command))
+                    || (may_schedule(rights, &Mutation::from(&*schedule.command))
+                        && sees_places(&schedule.command))
             })
         }
         _other => false,
@@ -538,6 +545,11 @@ impl<'a> Visibility<'a> {
     /// Returns whether the viewer sees everything.
     pub fn sees_all(&self) -> bool {
         matches!(self.state, Cow::Borrowed(_))
+    }
+
+    /// The places that messages may name. `None` if none is hidden.
+    pub fn places(&self) -> Option<PlaceView> {
+        self.rights.as_ref().and_then(PlaceView::for_user)
     }
 
     /// Returns the place that closes a store. If that is hidden, the store counts as closed by

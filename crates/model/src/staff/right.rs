@@ -34,12 +34,12 @@ pub struct HeldAssign<'a> {
 
 impl Right {
     /// Describes this right at a place, as an example in a rejection.
-    pub fn describe_at(&self, place: &Place) -> String {
+    pub fn describe_at(&self, org: &OrgState, place: &Place) -> String {
         match self {
             Self::Scope(scope) => format!("{scope} at {place}"),
             Self::Permission(permission) => format!("{permission} at {place}"),
             Self::Privilege(privilege) => format!("privilege {privilege}"),
-            Self::Rule(rule) => format!("rule:{rule} at {place}"),
+            Self::Rule(rule) => format!("rule:{} at {place}", org.written_id(rule)),
             Self::Assign(group) => format!("may-assign user-group:{group} at {place}"),
         }
     }

@@ -5,7 +5,8 @@
 //! that they don't mean to change. Replaying such a command later would undo whatever changed
 //! since. The changes that the command made when it was submitted are therefore stored. It is
 //! planned again, and each resulting change is reduced to that stored difference before the plan is
-//! authorized and validated. `assignments` then checks that the result grants nothing unintended.
+//! authorized and validated. `assignments` then checks that the result grants nothing unintended,
+//! and that a move or a transfer leaves nothing behind.
 
 mod assignments;
 mod memberships;
@@ -26,6 +27,7 @@ use bailiwick_model::object::{
 };
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::Place;
+use bailiwick_model::reassignment::Reassignment;
 use bailiwick_model::state::State;
 use bailiwick_model::temporary_places::{self, without_temporary};
 
@@ -33,6 +35,7 @@ use super::deferred::Pending;
 use crate::draft::Draft;
 use crate::identity::issuer_options;
 use crate::invariants::places_rewritten;
+use crate::objects::list_items;
 use crate::staff::{group_sets, placed_memberships};
 use crate::{collections, labels};
 use assignments::Run;
@@ -102,7 +105,7 @@ pub(crate) fn rebase(
         return Ok(());
     }
     match proposal.patch() {
-        Some(patch) => reduce(draft, &[patch], Source::Submission),
+        Some(patch) => reduce(draft, mutation, &[patch], Source::Submission),
         // A request was never planned. Its approver reviews what it does now.
         None if Pending::Proposal(proposal).is_request(draft.state) => Ok(()),
         None => check_unchanged(draft, proposal, mutation),
@@ -112,6 +115,7 @@ pub(crate) fn rebase(
 /// Reduces the draft of a deferred command to its stored differences.
 pub(crate) fn reduce(
     draft: &mut Draft<'_>,
+    mutation: &Mutation,
     patches: &[Vec<Delta>],
     source: Source,
 ) -> Result<(), Rejection> {
@@ -131,7 +135,38 @@ pub(crate) fn reduce(
     };
     let message = "assignments have changed since the change was submitted, so it would no longer \
                    grant what was intended: withdraw or cancel it, and submit it again";
-    Rejection::new(RejectionCode::Conflict, message).if_any(run.conflicting_holders())
+    Rejection::new(RejectionCode::Conflict, message).if_any(run.conflicting_holders())?;
+
+    if reassigns(mutation) {
+        end_leftovers(draft, &run);
+    }
+    Ok(())
+}
+
+/// Whether a mutation takes assignments away in order to give others.
+fn reassigns(mutation: &Mutation) -> bool {
+    match mutation {
+        Mutation::Compound { parts, .. } => parts.iter().any(reassigns),
+        Mutation::Reassign { request, .. } => !matches!(request, Reassignment::Copy { .. }),
+        _other => false,
+    }
+}
+
+/// Ends the assignments that were made while a move or a transfer waited, and that an immediate one
+/// would take away. They get no replacement, because nobody has reviewed one.
+fn end_leftovers(draft: &mut Draft<'_>, run: &Run<'_>) {
+    let leftovers = run.leftovers();
+    if leftovers.names.is_empty() {
+        return;
+    }
+
+    draft.rewrite(leftovers.without);
+    draft.clear_warnings();
+    draft.warn(format!(
+        "these assignments were made after the change was submitted, so it ends them without a \
+         replacement: {}; assign what is still needed once it has taken effect",
+        list_items(leftovers.names)
+    ));
 }
 
 fn by_object(changes: &[Delta]) -> Patch<'_> {

@@ -17,7 +17,6 @@ use bailiwick_model::mutation::{Approval, Deferred, Mutation, Nesting, Operation
 use bailiwick_model::not_found;
 use bailiwick_model::object::*;
 use bailiwick_model::outcome::{Rejection, RejectionCode};
-use bailiwick_model::place::Bounds;
 use bailiwick_model::state::{OrgState, Person, State};
 
 use super::deferred::{self, Pending};
@@ -443,25 +442,9 @@ pub fn could_decide(state: &State, proposal: &Proposal, user: &User, now: Tick) 
     }
 
     // The user may have no credential until they sign in.
-    let Some(credential) = stand_in_credential(user) else { return false };
-    let actor = Actor::Credential(credential.id.clone());
-    let mut signed_in = state.clone();
-    signed_in.put(&Object::Credential(Arc::new(credential)));
-
-    pending.plan_as(&signed_in, &actor, now).is_ok()
-}
-
-/// A credential with which to plan as a user. It is never stored.
-fn stand_in_credential(user: &User) -> Option<Credential> {
-    Some(Credential {
-        id: "stand-in".parse().ok()?,
-        label: user.name.clone(),
-        kind: CredentialKind::User { org: user.org.clone(), user: user.id.clone() },
-        secret: Secret::TokenHash([0; 32]),
-        revoked: false,
-        meta: Meta::default(),
-        bounds: Bounds::ALWAYS,
-    })
+    let kind = CredentialKind::User { org: user.org.clone(), user: user.id.clone() };
+    deferred::with_stand_in(state, kind, user.name.clone())
+        .is_some_and(|(signed_in, actor)| pending.plan_as(&signed_in, &actor, now).is_ok())
 }
 
 /// Withdraws a proposal of the actor's own. The actor may use another credential than the one that

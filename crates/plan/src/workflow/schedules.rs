@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bailiwick_decide::authority::visibility::{Viewer, visible};
+use bailiwick_model::command::{Command, PutMode};
 use bailiwick_model::ids::{CredentialId, ObjectId, OrgCode, Tick};
 use bailiwick_model::intent::Intent;
 use bailiwick_model::limits::{
@@ -102,7 +103,7 @@ pub(crate) fn create(
             ..deferred::intent(state, &scheduled.mutation, &plan)
         },
     };
-    warn_of_no_effect(draft, &intent, &plan);
+    check_has_effect(draft, &scheduled.mutation, &intent, &plan, proposed_intent.is_some())?;
     draft.depend_on(plan.reads, plan.warnings);
 
     prune_finished(draft, code, org);
@@ -125,15 +126,46 @@ pub(crate) fn create(
     Ok(())
 }
 
-fn warn_of_no_effect(draft: &mut Draft<'_>, intent: &Intent, plan: &Plan) {
+/// Refuses a schedule that is limited to an empty difference. It is usually meant to reverse a
+/// change that comes later, which would then stay in force.
+fn check_has_effect(
+    draft: &mut Draft<'_>,
+    scheduled: &Mutation,
+    intent: &Intent,
+    plan: &Plan,
+    is_approved: bool,
+) -> Result<(), Rejection> {
     let is_limited = !intent.differences.is_empty();
-    if is_limited && intent.differences.iter().all(Vec::is_empty) {
-        draft.warn(
-            "the change would have no effect on the current policy, so its run will change \
-             nothing: to reverse another change, make or schedule that one first",
-        );
-    } else if !is_limited && plan.changes.is_empty() {
+    if !is_limited && plan.changes.is_empty() {
         draft.warn("the change would have no effect on the current policy");
+    }
+    if !is_limited || intent.differences.iter().any(|changes| !changes.is_empty()) {
+        return Ok(());
+    }
+
+    let message = "the policy already is as this change would leave it, so its run would change \
+                   nothing: to reverse another change, make or schedule that one first";
+    if is_approved || is_import(scheduled) {
+        draft.warn(message);
+        return Ok(());
+    }
+    Err(Rejection::new(RejectionCode::NothingNamed, message))
+}
+
+/// Whether a mutation is a batch of an import, all of whose rows may be unchanged.
+fn is_import(mutation: &Mutation) -> bool {
+    match mutation {
+        Mutation::Compound { parts, .. } => parts.iter().any(is_import),
+        Mutation::Basic(Command::PutAllocations { .. }) => true,
+        Mutation::Basic(
+            Command::PutZones { mode, .. }
+            | Command::PutConcepts { mode, .. }
+            | Command::PutStores { mode, .. }
+            | Command::PutTills { mode, .. }
+            | Command::PutEndpoints { mode, .. }
+            | Command::PutUsers { mode, .. },
+        ) => *mode == PutMode::Import,
+        _other => false,
     }
 }
 
@@ -189,7 +221,10 @@ fn intended_differences(
 ) -> Result<Vec<Vec<Delta>>, Rejection> {
     let Operation { edit, urgency, .. } = scheduled.mutation.operation();
     let state = draft.state;
-    if edit == Edit::Exact || urgency == Urgency::Urgent {
+    if edit == Edit::Exact
+        || urgency == Urgency::Urgent
+        || deferred::only_revokes(scheduled.mutation)
+    {
         return Ok(Vec::new());
     }
 
@@ -343,7 +378,7 @@ fn check_could_make_change(
     Err(Rejection::new(RejectionCode::Forbidden, message))
 }
 
-/// Makes the change of a due schedule, with its author's current rights.
+/// Makes the change of a due schedule.
 pub(crate) fn run(draft: &mut Draft<'_>, code: &OrgCode, id: ScheduleId) -> Result<(), Rejection> {
     let schedule = find_pending(org_of(draft.state, code)?, id)?;
 

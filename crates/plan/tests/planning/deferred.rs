@@ -3,6 +3,7 @@
 
 use bailiwick_fixtures::ac::rename_user_group;
 use bailiwick_fixtures::attachments::compound;
+use bailiwick_fixtures::chain::{end_loan, loan};
 use bailiwick_fixtures::group_sets;
 use bailiwick_fixtures::group_sets::group_sets;
 use bailiwick_fixtures::people::*;
@@ -30,6 +31,11 @@ use crate::sign_ins::{sign_in, with_issuer};
 fn approved(world: &mut World, command: Command) -> ScheduleId {
     let proposal = world.proposed("acme-ann", at(world.now + HOUR, command));
     ScheduleId(world.ok_as(by("acme-bob"), approve(proposal)).revision.0)
+}
+
+/// A change that `sam` may make, and that gives access.
+fn upgrade(store: &str) -> Command {
+    allocate(&[store], Some("Admin"))
 }
 
 #[track_caller]
@@ -99,23 +105,116 @@ fn a_reversal_covers_an_object_that_it_also_changes_today() {
 }
 
 #[test]
-fn a_schedule_without_effect_restores_nothing_but_still_revokes() {
+fn a_reversal_is_refused_until_there_is_something_to_reverse() {
     let mut world = two_owners();
-    world.ok(group_sets::enter("sid"));
-    let grant = world.ok(at(world.now + HOUR, group_sets::enter("sid")));
-    assert!(grant.warnings[0].contains("will change nothing"), "{:?}", grant.warnings);
-    let revocation = schedule(&mut world, "acme-ann", group_sets::leave("sam"));
-    world.ok(group_sets::leave("sid"));
-    world.ok(group_sets::enter("sam"));
-    run(&mut world, ScheduleId(grant.revision.0));
-    run(&mut world, revocation);
-    assert!(["sid", "sam"].iter().all(|it| world.acme_state().users[*it].more().groups.is_empty()));
+    let back = at(world.now + 2 * HOUR, allocate(&["north-1"], None));
+    for command in [back.clone(), propose(back.clone())] {
+        assert_eq!(world.no(command), RejectionCode::NothingNamed);
+    }
+
+    schedule(&mut world, "acme-ann", upgrade("north-1"));
+    assert!(world.ok(back).changed);
+}
+
+#[test]
+fn an_import_without_effect_can_be_scheduled() {
+    let mut world = two_owners();
+    let done = world.ok(at(world.now + HOUR, zones(&[("South", "")])));
+    assert!(done.warnings[0].contains("would change nothing"), "{:?}", done.warnings);
+}
+
+#[test]
+fn a_revocation_without_effect_today_removes_what_is_granted_later() {
+    let leave = || group_sets::leave("sam");
+    for revocation in [leave(), compound(vec![leave()], Vec::new())] {
+        let mut world = two_owners();
+        let id = schedule(&mut world, "acme-ann", revocation);
+        world.ok(group_sets::enter("sam"));
+
+        run(&mut world, id);
+        assert_eq!(world.acme_state().users["sam"].more().groups, []);
+    }
+}
+
+#[test]
+fn a_scheduled_revocation_runs_whatever_becomes_of_its_author_and_approver() {
+    let losses = |user: &str| {
+        let credential = format!("acme-{user}");
+        let demotion = retyped(user, UserType::Standard);
+        [revoke(&credential), suspend(user_id(user)), remove(user_id(user)), demotion]
+    };
+    let mut start = two_owners();
+    start.ok(put_users(PutMode::Edit, vec![user_row("ann", &["store:south-1"])]));
+    start.ok(put_users(PutMode::Edit, vec![user_row("bob", &["store:south-1"])]));
+    start.ok(group_sets::enter("sam"));
+    start.ok(loan("sam", "keepers", "store:south-1", Bounds::ALWAYS));
+
+    for revocation in [
+        suspend(user_id("sam")),
+        close("north-1"),
+        group_sets::leave("sam"),
+        end_loan("sam", "keepers", "store:south-1"),
+        assign("sam", Verb::Remove, &[("Desk", &[])]),
+        compound(vec![group_sets::leave("sam"), suspend(user_id("sam"))], Vec::new()),
+    ] {
+        for loss in losses("ann").into_iter().chain(losses("bob")) {
+            let mut world = start.clone();
+            let id = approved(&mut world, revocation.clone());
+            let warnings = world.ok(loss).warnings;
+            assert!(warnings.iter().all(|it| !it.contains("voids")), "{warnings:?}");
+
+            let mut direct = world.clone();
+            let expected = direct.ok_row(revocation.clone()).changes;
+            let row = run(&mut world, id).row.expect("an audit entry");
+            for id in expected.iter().filter_map(Delta::id) {
+                assert!(row.changes.iter().any(|it| it.id().as_ref() == Some(&id)), "{id}");
+            }
+            assert_eq!(&*row.actor_label, "user:ann");
+        }
+    }
+}
+
+#[test]
+fn a_leavers_revocations_are_named_and_stay_theirs() {
+    let mut world = two_owners();
+    let id = schedule(&mut world, "acme-nor", suspend(user_id("sam")));
+
+    let warnings = world.ok(suspend(user_id("nor"))).warnings;
+    let still_runs = format!("still run unless they are cancelled: `schedule:{id}`");
+    assert!(warnings.iter().any(|it| it.ends_with(&still_runs)), "{warnings:?}");
+
+    run(&mut world, id);
+    let sam = &world.acme_state().users["sam"];
+    assert_eq!((sam.active, &*sam.meta.updated_by), (false, "user:nor"));
+}
+
+#[test]
+fn a_dismissal_voids_a_planned_return_from_leave() {
+    let sam = || user_id("sam");
+    let mut planned = two_owners();
+    let leave = schedule(&mut planned, "acme-ann", suspend(sam()));
+    let end = ScheduleId(planned.ok(at(planned.now + 9 * HOUR, resume(sam()))).revision.0);
+    let mut on_leave = planned.clone();
+    run(&mut on_leave, leave);
+    assert_eq!(stored(&on_leave, end).status, ScheduleStatus::Pending);
+
+    for world in [&planned, &on_leave] {
+        for dismissal in [suspend(sam()), compound(vec![suspend(sam())], Vec::new())] {
+            let mut world = world.clone();
+            assert_names(&world.ok(dismissal), &format!("schedule:{end}"));
+            assert_eq!(stored(&world, end).status, ScheduleStatus::Failed);
+        }
+    }
+
+    let dismissal = schedule(&mut on_leave, "acme-ann", suspend(sam()));
+    run(&mut on_leave, dismissal);
+    assert_eq!(stored(&on_leave, end).status, ScheduleStatus::Failed);
 }
 
 #[test]
 fn a_deferred_change_names_the_later_work_that_it_would_void() {
     let mut world = two_owners();
-    let work = schedule(&mut world, "acme-sam", close("north-1"));
+    let work = schedule(&mut world, "acme-sam", upgrade("north-1"));
     let (name, removal) = (format!("schedule:{work}"), || suspend(user_id("sam")));
     assert_names(&world.ok(at(world.now + HOUR / 2, removal())), &name);
     assert_names(&world.ok(propose(removal())), &name);
@@ -129,10 +228,11 @@ fn a_deferred_change_names_the_later_work_that_it_would_void() {
 fn revocation_suspension_and_removal_fail_pending_work_and_name_it() {
     for loss in [revoke("acme-sam"), suspend(user_id("sam")), remove(user_id("sam"))] {
         let mut world = two_owners();
-        let id = schedule(&mut world, "acme-sam", close("north-1"));
+        let id = schedule(&mut world, "acme-sam", upgrade("north-1"));
         let proposal = world.proposed("acme-sam", close("north-2"));
-        let other = schedule(&mut world, "acme-ann", close("north-2"));
+        let other = schedule(&mut world, "acme-ann", upgrade("north-2"));
         let done = world.ok(loss);
+        assert_names(&done, "raises the alarm `schedule_failed`");
         assert_names(&done, &format!("schedule:{id}"));
         assert_names(&done, &proposal.to_string());
         assert_eq!(stored(&world, id).status, ScheduleStatus::Failed);
@@ -161,8 +261,8 @@ fn a_schedule_outlasts_logout_and_expiry_but_not_revocation() {
     sign_in(&mut world, "sam", 90);
     let kind = CredentialKind::User { org: id("acme"), user: id("bob") };
     world.ok(credential("short", kind, 91).with_expiry(Tick(world.now + HOUR / 2)));
-    let first = schedule(&mut world, "sso-90", close("north-1"));
-    let second = schedule(&mut world, "short", close("north-2"));
+    let first = schedule(&mut world, "sso-90", upgrade("north-1"));
+    let second = schedule(&mut world, "short", upgrade("north-2"));
     let later = world.ok_as(by("sso-90"), at(world.now + 2 * HOUR, resume(store_id("north-1"))));
     world.ok_as(node(), end(90));
     assert!(run(&mut world, first).row.is_some() && run(&mut world, second).row.is_some());
@@ -173,7 +273,7 @@ fn a_schedule_outlasts_logout_and_expiry_but_not_revocation() {
 #[test]
 fn a_change_names_the_work_that_it_voids_as_far_as_its_actor_sees_it() {
     let mut world = two_owners();
-    let id = schedule(&mut world, "acme-sam", close("north-1"));
+    let id = schedule(&mut world, "acme-sam", upgrade("north-1"));
     assert_eq!(world.ok(close("north-2")).warnings, []);
     assert_names(&world.clone().ok(assign("sam", Verb::Set, &[])), &format!("schedule:{id}"));
     assert_names(&world.clone().ok(forced(store_id("north-1"))), &format!("schedule:{id}"));

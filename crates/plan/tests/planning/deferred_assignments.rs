@@ -58,7 +58,7 @@ fn a_move_does_not_drop_a_later_time_limit() {
 }
 
 #[test]
-fn an_approved_move_leaves_a_set_that_was_assigned_after_its_proposal() {
+fn an_approved_move_ends_a_set_that_was_assigned_after_its_proposal() {
     let mut world = with_manager();
     let deferred = at(world.now + HOUR, relocate("mia", NORTH_1, "store:south-1"));
     let proposal = world.proposed("acme-ann", deferred);
@@ -70,6 +70,26 @@ fn an_approved_move_leaves_a_set_that_was_assigned_after_its_proposal() {
     let sets = &world.state.orgs["acme"].users["mia"].more().sets;
     let moved = sets.iter().filter(|grant| grant.places.contains(&id("store:south-1")));
     assert_eq!(Vec::from_iter(moved.map(|grant| grant.set.as_str())), ["care"]);
+    assert_eq!(sets.len(), 1, "{sets:?}");
+}
+
+#[test]
+fn a_transfer_ends_the_later_assignments_of_the_old_set_without_replacing_them() {
+    let mut world = with_manager();
+    let deferred = transfer(Transferable::PermissionSet, "Care", "Care 2", &[]);
+    let scheduled = schedule(&mut world, "acme-ann", deferred);
+    world.ok(carry("Care", "zone:South"));
+    world.ok(promote("sid", "Care", &["concept:Outlet"], hours(0, 9)));
+    let warnings = world.ok(give("mia", "Care", "zone:North")).warnings;
+    assert!(warnings.iter().any(|it| it.contains("without a replacement")), "{warnings:?}");
+
+    assert!(run(&mut world, scheduled).row.is_some());
+    let org = world.acme_state();
+    assert!(!org.is_set_assigned("care"));
+    assert_eq!(org.users["mia"].more().sets[0].places, places(&[NORTH_1, NORTH_2]));
+    assert_eq!(org.users["sid"].more().sets, []);
+    assert_eq!(org.users["sid"].more().places, places(&["zone:South"]));
+    assert_eq!(org.attachments.group_sets(&id("nobody")), []);
 }
 
 #[test]

@@ -7,6 +7,7 @@ use bailiwick_model::ids::*;
 use bailiwick_model::memberships::PlacedMembership;
 use bailiwick_model::name::Name;
 use bailiwick_model::place::Place;
+use bailiwick_model::schedule::{Failure, Schedule};
 use bailiwick_model::state::{OrgState, shown_name};
 
 use crate::sentence::{self, Vocabulary};
@@ -37,6 +38,15 @@ impl<'a> Names<'a> {
     /// Describes a command as an instruction, such as `allocate Kiosk to 3 stores`.
     pub fn describe(&self, command: &Command) -> String {
         sentence::describe(command, self)
+    }
+
+    /// Why a schedule failed, without the places that the viewer does not see.
+    pub fn failure(&self, schedule: &Schedule) -> Option<Failure> {
+        let mut failure = schedule.failure.clone()?;
+        if let Some(places) = self.visibility.places() {
+            failure.message = places.with_command(&schedule.command).redact(&failure.message);
+        }
+        Some(failure)
     }
 
     pub fn user(&self, id: &UserId) -> String {

@@ -179,7 +179,7 @@ impl<'a> Finder<'a> {
             self.notify_each(self.owners().into_iter().chain(author.map(|it| &**it)), |names| {
                 let change = names.describe(&schedule.command);
                 let mut details = vec![format!("It was due at {}.", moment(schedule.due))];
-                details.extend(schedule.failure.iter().map(|it| format!("Cause: {}", it.message)));
+                details.extend(names.failure(schedule).map(|it| format!("Cause: {}", it.message)));
                 details.push(format!("To see it, run: bailiwick schedule show {id}"));
                 let summary = format!("A scheduled change failed: {change}");
                 notice(NoticeKind::ScheduleFailed, format!("schedule:{id}"), summary, details)

@@ -96,7 +96,7 @@ fn summarize(record: &Record, schedule: &Schedule, names: &Names<'_>) -> Schedul
         credential: schedule.credential.clone(),
         reason: schedule.reason.clone(),
         approved: schedule.approved,
-        failure: schedule.failure.clone(),
+        failure: names.failure(schedule),
         meta: record.meta.clone(),
     }
 }

@@ -44,7 +44,7 @@ pub(super) fn find_excess<'p>(
         let gained = uncovered_by_all(&mut coverages, right, grant);
         for place in gained.into_iter().filter_map(|index| grant.list.places.get(index)) {
             for overlap in overlaps(recipient, place) {
-                excess.push(right.describe_at(overlap));
+                excess.push(right.describe_at(recipient.org(), overlap));
                 if excess.len() == EXCESS_MAX {
                     return excess;
                 }

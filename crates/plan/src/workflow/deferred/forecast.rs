@@ -1,5 +1,6 @@
 //! Plans a proposal or a schedule as it will run, for someone who reads it.
 
+use bailiwick_decide::authority::place_view::PlaceView;
 use bailiwick_decide::authority::visibility::Viewer;
 use bailiwick_model::command::Actor;
 use bailiwick_model::ids::{CredentialId, ObjectId, Tick};
@@ -8,16 +9,18 @@ use bailiwick_model::outcome::Rejection;
 use bailiwick_model::state::{OrgState, State};
 
 use super::{Pending, limit_replanning, new_intent};
-use crate::Plan;
 use crate::workflow::schedules;
+use crate::{Plan, redact};
 
 /// What pending work will do if nothing else changes.
 pub struct Forecast {
     /// The state on which it runs. For a schedule, that includes the earlier ones.
     pub before: State,
-    /// Its warnings name nothing that the reader may not see.
+    /// Its messages name nothing that the reader may not see.
     pub plan: Result<Plan, Rejection>,
-    /// The credential with whose rights it runs.
+    /// The places that may be named to the reader. `None` if none is hidden.
+    pub places: Option<PlaceView>,
+    /// The credential on whose authority it runs.
     pub actor: CredentialId,
     pub time: Tick,
 }
@@ -46,12 +49,17 @@ pub fn forecast(state: &State, id: &ObjectId, reader: &Viewer, now: Tick) -> Opt
         plan.warnings = plan_as(&reader.credential).map(|own| own.warnings).unwrap_or_default();
     }
 
+    let places = PlaceView::of(reader, state).map(|view| view.with_command(work.command()));
+    if let Some(places) = &places {
+        redact(&mut plan, places);
+    }
+
     let time = match (work, work.mutation()) {
         (Pending::Schedule(_, schedule), _) => now.max(schedule.due),
         (Pending::Proposal(_), Mutation::Schedule { due, .. }) => due,
         (Pending::Proposal(_), _) => now,
     };
-    Some(Forecast { before, plan, actor, time })
+    Some(Forecast { before, plan, places, actor, time })
 }
 
 /// A request runs with its approver's rights. A reader who sees everything is shown an owner's.

@@ -2,11 +2,12 @@
 //! submitted, and that is planned again when it takes effect.
 //!
 //! The second plan is authorized for the author and the approver, with the rights that they have
-//! then. It applies only the intended difference (see `patch`), and fails if a name in the command
-//! has come to mean another object.
+//! then, unless it is the run of a revocation. It applies only the intended difference (see
+//! `patch`), and fails if a name in the command has come to mean another object.
 
 mod forecast;
 mod references;
+mod revocations;
 mod targets;
 mod voiding;
 
@@ -20,8 +21,10 @@ use bailiwick_model::ids::{CredentialId, ObjectId, OrgCode, RequestId, Tick};
 use bailiwick_model::intent::Intent;
 use bailiwick_model::limits::REPLANNED_OBJECTS_MAX;
 use bailiwick_model::mutation::{Mutation, Submission};
+use bailiwick_model::name::Name;
 use bailiwick_model::object::{
-    Attachment, AttachmentValue, Credential, Delta, Object, Proposal, RecordId,
+    Attachment, AttachmentValue, Credential, CredentialKind, Delta, Meta, Object, Proposal,
+    RecordId, Secret,
 };
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::Bounds;
@@ -31,8 +34,9 @@ use bailiwick_model::state::{OrgState, State};
 use super::{proposals, requests, schedules};
 use crate::{Origin, Plan, plan_with_origin};
 pub use forecast::{Forecast, forecast};
+pub(crate) use revocations::only_revokes;
 pub use targets::targets;
-pub(crate) use voiding::{fail_distrusted, may_void, warn_of_voided};
+pub(crate) use voiding::{fail_distrusted, fail_resumptions, may_void, warn_of_voided};
 
 /// What any command counts as against [`REPLANNED_OBJECTS_MAX`].
 const BASE_COST: usize = 50;
@@ -86,8 +90,20 @@ impl<'a> Pending<'a> {
         matches!(self, Self::Proposal(_)) && self.intent(state).is_none()
     }
 
+    /// Whether the work is a scheduled revocation. That was authorized when it was scheduled, and
+    /// runs whatever becomes of its author and approver, so that no leaver keeps access.
+    fn is_unconditional(self) -> bool {
+        matches!(self, Self::Schedule(..)) && only_revokes(&self.mutation())
+    }
+
     /// Plans the change for its author. An approver must be authorized too.
     pub(crate) fn plan(self, state: &State, now: Tick) -> Result<Plan, Rejection> {
+        if self.is_unconditional()
+            && let Some((state, actor)) = self.with_full_rights(state)
+        {
+            return self.plan_as(&state, &actor, now);
+        }
+
         let plan_for = |credential: &CredentialId| {
             let state = self.trusting(state, credential);
             self.plan_as(&state, &Actor::Credential(credential.clone()), now)
@@ -142,6 +158,13 @@ impl<'a> Pending<'a> {
         }
     }
 
+    /// An actor who has every right, and whose changes are attributed to the work's author.
+    fn with_full_rights(self, state: &State) -> Option<(State, Actor)> {
+        let author = state.get(&self.id())?.meta().created_by.parse::<Name>();
+        let label = author.or_else(|_too_long| "schedule".parse()).ok()?;
+        with_stand_in(state, CredentialKind::Operator, label)
+    }
+
     /// The state with the time limits that hold when the work runs, as far as they concern it.
     fn when_due(self, state: &State) -> State {
         let clock = match self {
@@ -154,11 +177,13 @@ impl<'a> Pending<'a> {
         state.projected(clock, holders.chain(objects))
     }
 
-    /// Whether a viewer may read the warnings that are worded for the author.
+    /// Whether a viewer may read the warnings of [`Self::plan`], which are worded for its actor.
     fn shares_warnings_with(self, state: &State, viewer: &Viewer) -> bool {
         let is_author = match self {
             Self::Proposal(proposal) => proposal.is_made_by(&viewer.principal),
-            Self::Schedule(_, schedule) => schedule.is_made_by(&viewer.principal),
+            Self::Schedule(_, schedule) => {
+                schedule.is_made_by(&viewer.principal) && !self.is_unconditional()
+            }
         };
         is_author || self.id().org().is_some_and(|org| viewer.reads_all(state, org.as_str()))
     }
@@ -205,6 +230,28 @@ impl<'a> Pending<'a> {
         state.put(&Object::Credential(Arc::new(trusted)));
         Cow::Owned(state)
     }
+}
+
+/// A copy of the state with a further credential, with which to plan. It is never stored.
+pub(crate) fn with_stand_in(
+    state: &State,
+    kind: CredentialKind,
+    label: Name,
+) -> Option<(State, Actor)> {
+    let id: CredentialId = "stand-in".parse().ok()?;
+    let credential = Credential {
+        id: id.clone(),
+        label,
+        kind,
+        secret: Secret::TokenHash([0; 32]),
+        revoked: false,
+        meta: Meta::default(),
+        bounds: Bounds::ALWAYS,
+    };
+
+    let mut state = state.clone();
+    state.put(&Object::Credential(Arc::new(credential)));
+    Some((state, Actor::Credential(id)))
 }
 
 /// Refuses a user who sees a proposal or a schedule only because they read everything.

@@ -12,12 +12,16 @@ use bailiwick_model::outcome::RejectionCode;
 use bailiwick_model::schedule::Failure;
 use bailiwick_model::state::{OrgState, State};
 
-use super::{Pending, limit_replanning, references};
+use super::{Pending, limit_replanning, references, revocations};
 use crate::Plan;
 use crate::draft::Draft;
 use crate::identity::credentials::is_open_invitation;
 use crate::objects::list_items;
 use crate::workflow::{requests, schedules};
+
+/// What becomes of voided work, and what to do about it.
+const CONSEQUENCE: &str = "a voided schedule fails, and raises the alarm `schedule_failed` until it \
+                           is cancelled; submit again what is still wanted";
 
 /// Fails the work that a revoked credential, or a suspended or removed user, has submitted or
 /// approved. This cannot wait for the due time: the user may have been resumed by then, and a
@@ -30,41 +34,89 @@ pub(crate) fn fail_distrusted(draft: &mut Draft<'_>, submission: Submission<'_>)
         return;
     }
 
-    let leavers = draft.changes().iter().filter(|it| stops_user(it)).filter_map(Delta::id);
-    let mut distrusted: Vec<_> = leavers.flat_map(|user| state.credentials_of(user)).collect();
+    let mut distrusted: Vec<_> = leavers(draft).flat_map(|it| state.credentials_of(it)).collect();
     if let Mutation::Basic(Command::RevokeCredential { id }) = submission.mutation {
         distrusted.extend(state.credentials.get(id));
     }
     let Some(org) = distrusted.iter().find_map(|it| state.orgs.get(it.kind.org()?)) else { return };
     let distrusted: BTreeSet<&CredentialId> = distrusted.iter().map(|it| &it.id).collect();
 
-    let already_changed: BTreeSet<ObjectId> =
-        draft.changes().iter().filter_map(Delta::id).collect();
+    let (kept, voided): (Vec<_>, Vec<_>) = still_pending(draft, org)
+        .filter(|work| work.credentials(state).any(|id| distrusted.contains(id)))
+        .partition(|work| work.is_unconditional());
+
     let failure = Failure {
         code: RejectionCode::CredentialRefused.as_str().into(),
         message: "its author or approver was suspended or removed, or their credential was revoked"
             .into(),
     };
-    let mut failed = Vec::new();
-    for work in Pending::all(org) {
-        let is_distrusted = work.credentials(state).any(|id| distrusted.contains(id));
-        if !is_distrusted || already_changed.contains(&work.id()) {
-            continue;
-        }
-        match work {
-            Pending::Proposal(_) => draft.remove(&work.id()),
-            Pending::Schedule(org, it) => schedules::put_failed(draft, org, it, failure.clone()),
-        }
-        failed.push(work.id());
-    }
+    let what = "that the user or credential submitted or approved";
+    void(draft, submission.actor, &voided, &failure, what);
 
-    if !failed.is_empty() {
+    if !kept.is_empty() {
+        let kept = describe(state, submission.actor, kept.iter().map(|work| work.id()));
         draft.warn(format!(
-            "this change voids the pending work that the user or credential submitted or approved: \
-             {}; have someone else submit it again if it is still wanted",
-            describe(state, submission.actor, &failed)
+            "these schedules of the user or credential only take access away, so they still run \
+             unless they are cancelled: {kept}"
         ));
     }
+}
+
+/// Fails the work that would resume a user whom the draft suspends. A return from leave that was
+/// planned earlier must not reverse a dismissal.
+pub(crate) fn fail_resumptions(draft: &mut Draft<'_>, submission: Submission<'_>) {
+    let state = draft.state;
+    if state.replays_version_1() {
+        return;
+    }
+
+    let mut suspended = BTreeSet::from_iter(revocations::suspended(state, submission.mutation));
+    if !matches!(submission.mutation, Mutation::RunSchedule { .. }) {
+        suspended.extend(leavers(draft));
+    }
+    let Some(org) = suspended.iter().find_map(|id| state.orgs.get(id.org()?)) else { return };
+
+    let resumes_any = |work: &Pending<'_>| {
+        revocations::resumed_users(&work.mutation()).iter().any(|user| suspended.contains(user))
+    };
+    let voided = Vec::from_iter(still_pending(draft, org).filter(resumes_any));
+
+    let failure = Failure {
+        code: RejectionCode::Conflict.as_str().into(),
+        message: "a user whom it resumes was suspended or removed after it was submitted".into(),
+    };
+    void(draft, submission.actor, &voided, &failure, "that would resume the user");
+}
+
+/// The users whom the draft suspends or removes.
+fn leavers(draft: &Draft<'_>) -> impl Iterator<Item = ObjectId> {
+    draft.changes().iter().filter(|change| stops_user(change)).filter_map(Delta::id)
+}
+
+/// The pending work that the draft does not settle.
+fn still_pending<'a>(
+    draft: &Draft<'_>,
+    org: &'a OrgState,
+) -> impl Iterator<Item = Pending<'a>> + use<'a> {
+    let changed: BTreeSet<ObjectId> = draft.changes().iter().filter_map(Delta::id).collect();
+    Pending::all(org).filter(move |work| !changed.contains(&work.id()))
+}
+
+/// Removes proposals and fails schedules. `what` describes them in the warning.
+fn void(draft: &mut Draft<'_>, actor: &Actor, work: &[Pending<'_>], failure: &Failure, what: &str) {
+    if work.is_empty() {
+        return;
+    }
+
+    for item in work {
+        match item {
+            Pending::Proposal(_) => draft.remove(&item.id()),
+            Pending::Schedule(org, it) => schedules::put_failed(draft, org, it, failure.clone()),
+        }
+    }
+
+    let names = describe(draft.state, actor, work.iter().map(|item| item.id()));
+    draft.warn(format!("this change voids the pending work {what}: {names}; {CONSEQUENCE}"));
 }
 
 /// Whether there is any pending work that a mutation could void.
@@ -112,11 +164,8 @@ pub(crate) fn warn_of_voided(
     }
 
     if !voided.is_empty() {
-        warnings.push(format!(
-            "this change voids pending work: {}; cancel or withdraw it, and submit it again if it \
-             is still wanted",
-            describe(state, actor, &voided)
-        ));
+        let names = describe(state, actor, voided);
+        warnings.push(format!("this change voids pending work: {names}; {CONSEQUENCE}"));
     }
     if unchecked > 0 {
         warnings.push(format!(
@@ -257,13 +306,13 @@ fn affects_only_itself(change: &Delta) -> bool {
 }
 
 /// Lists the work that the actor sees, and counts the rest.
-fn describe(state: &State, actor: &Actor, work: &[ObjectId]) -> String {
+fn describe(state: &State, actor: &Actor, work: impl IntoIterator<Item = ObjectId>) -> String {
     let viewer = Viewer::of_actor(state, actor);
-    let is_seen = |id: &&ObjectId| viewer.as_ref().is_some_and(|viewer| visible(viewer, state, id));
-    let seen: Vec<&ObjectId> = work.iter().filter(is_seen).collect();
+    let is_seen = |id: &ObjectId| viewer.as_ref().is_some_and(|viewer| visible(viewer, state, id));
+    let (seen, hidden): (Vec<_>, Vec<_>) = work.into_iter().partition(is_seen);
 
     let names = list_items(&seen);
-    match (seen.len(), work.len() - seen.len()) {
+    match (seen.len(), hidden.len()) {
         (_, 0) => names,
         (0, hidden) => format!("{hidden} of the proposals and schedules that you cannot see"),
         (_, hidden) => format!("{names}, and {hidden} that you cannot see"),

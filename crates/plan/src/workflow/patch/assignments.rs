@@ -2,13 +2,16 @@
 //!
 //! Neither source of a run is safe by itself. The reviewed difference ignores a time limit that was
 //! set since, and a command that is planned again copies rights that nobody has reviewed. An
-//! assignment is therefore added or extended only if both agree on it.
+//! assignment is therefore added or extended only if both agree on it. After a move or a transfer,
+//! it also remains only if both agree on it.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::sync::Arc;
 
 use bailiwick_model::group_sets::stored_sets;
 use bailiwick_model::ids::{ControlId, ObjectId, RoleId, SetId, Tick, UserGroupId};
-use bailiwick_model::object::{AttachmentKind, Object, RoleGrant, SetGrant};
+use bailiwick_model::object::{AttachmentKind, AttachmentValue, Object, RoleGrant, SetGrant};
 use bailiwick_model::place::{Bounds, Place};
 use bailiwick_model::place_set::PlaceSet;
 use bailiwick_model::state::{OrgState, State};
@@ -31,6 +34,14 @@ pub(super) struct Run<'a> {
     pub(super) merged: Patch<'a>,
 }
 
+/// The assignments that the merged changes keep, although the command would take them away now.
+#[derive(Default)]
+pub(super) struct Leftovers {
+    pub(super) names: BTreeSet<String>,
+    /// The objects that have them, without them.
+    pub(super) without: BTreeMap<ObjectId, Option<Object>>,
+}
+
 impl Run<'_> {
     /// The users, user groups and applications whose assignments would change in an unintended way.
     pub(super) fn conflicting_holders(&self) -> BTreeSet<ObjectId> {
@@ -38,6 +49,46 @@ impl Run<'_> {
             self.merged.keys().cloned().map(ObjectId::subject).collect();
         holders.retain(|holder| self.is_in_conflict(holder));
         holders
+    }
+
+    pub(super) fn leftovers(&self) -> Leftovers {
+        let holders = BTreeSet::from_iter(self.replanned.keys().cloned().map(ObjectId::subject));
+
+        let mut leftovers = Leftovers::default();
+        for holder in holders {
+            let ended = self.leftovers_of(&holder);
+            if ended.is_empty() {
+                continue;
+            }
+            leftovers.names.extend(ended.iter().map(|it| format!("{it} of {holder}")));
+
+            let attachments = attachment_id(&holder).into_iter().chain(placed_id(&holder));
+            for id in attachments.chain([holder]) {
+                if let Some(object) = self.object_after(&self.merged, &id) {
+                    leftovers.without.insert(id, without(object, &ended));
+                }
+            }
+        }
+        leftovers
+    }
+
+    /// Own places are left out. The reviewed difference removes the permanent one, and temporary
+    /// ones end with their assignments.
+    fn leftovers_of(&self, holder: &ObjectId) -> Vec<Assignment> {
+        let Some(org) = holder.org().and_then(|code| self.state.orgs.get(code)) else {
+            return Vec::new();
+        };
+
+        let replanned = self.assignments_after(&self.replanned, holder);
+        let in_replanned = Coverage::new(org, &replanned, self.now);
+
+        let mut left = self.assignments_after(&self.merged, holder);
+        left.retain(|it| {
+            it.bundle != Bundle::OwnPlace
+                && has_time_left(it.period, self.now)
+                && !in_replanned.covers(it)
+        });
+        left
     }
 
     fn is_in_conflict(&self, holder: &ObjectId) -> bool {
@@ -119,6 +170,19 @@ struct Assignment {
     period: Bounds,
 }
 
+impl fmt::Display for Assignment {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.bundle {
+            Bundle::OwnPlace => f.write_str("own place"),
+            Bundle::Set(id) => write!(f, "permission-set:{id}"),
+            Bundle::UserGroup(id) | Bundle::PlacedGroup(id) => write!(f, "user-group:{id}"),
+            Bundle::Role(id) => write!(f, "role:{id}"),
+            Bundle::Control(id) => write!(f, "access-control:{id}"),
+        }?;
+        if self.place == Place::Org { Ok(()) } else { write!(f, " at {}", self.place) }
+    }
+}
+
 /// Assignments, indexed for testing whether they include another one.
 struct Coverage<'a> {
     now: Tick,
@@ -196,6 +260,50 @@ fn assignments(holder: Option<&Object>, attachment: Option<&Object>) -> Vec<Assi
         _other => {}
     }
     all
+}
+
+/// A holder or its attachment without some assignments. `None` if an attachment has no others.
+/// Access controls stay, because no move or transfer concerns them.
+fn without(mut object: Object, ended: &[Assignment]) -> Option<Object> {
+    let stays = |bundle: Bundle, place: &Place, period: Bounds| {
+        !ended.contains(&Assignment { bundle, place: place.clone(), period })
+    };
+    let role_stays = |it: &RoleGrant| stays(Bundle::Role(it.role.clone()), &Place::Org, it.bounds);
+    let reduce_sets = |sets: &mut Vec<SetGrant>| {
+        for SetGrant { set, places, bounds } in sets.iter_mut() {
+            places.retain(|place| stays(Bundle::Set(set.clone()), place, *bounds));
+        }
+        sets.retain(|grant| !grant.places.is_empty());
+        sets.sort();
+    };
+
+    let mut is_empty = false;
+    match &mut object {
+        Object::User(user) => {
+            let mut more = user.more().clone();
+            reduce_sets(&mut more.sets);
+            more.roles.retain(role_stays);
+            more.groups
+                .retain(|it| stays(Bundle::UserGroup(it.group.clone()), &Place::Org, it.bounds));
+            *user = Arc::new(user.with_more(more));
+        }
+        Object::Application(application) => {
+            Arc::make_mut(&mut Arc::make_mut(application).roles).retain(role_stays);
+        }
+        Object::Attachment(attachment) => match &mut Arc::make_mut(attachment).value {
+            AttachmentValue::PermissionSets(sets) => {
+                reduce_sets(sets);
+                is_empty = sets.is_empty();
+            }
+            AttachmentValue::PlacedMemberships(all) => {
+                all.retain(|it| stays(Bundle::PlacedGroup(it.group.clone()), &it.place, it.bounds));
+                is_empty = all.is_empty();
+            }
+            _other => {}
+        },
+        _other => {}
+    }
+    (!is_empty).then_some(object)
 }
 
 fn add_placed(all: &mut Vec<Assignment>, attachment: Option<&Object>) {

@@ -162,14 +162,33 @@ fn a_deferred_change_neither_revives_a_loan_nor_drops_its_later_limit() {
 }
 
 #[test]
-fn a_deferred_move_takes_no_unreviewed_loan_along() {
-    let later = loan("joe", "packers", YORK, days(0, 7));
+fn a_deferred_move_ends_only_the_later_loans_at_the_old_place() {
+    let later = [YORK, NICE].map(|place| loan("joe", "packers", place, days(0, 7)));
+    let later = || compound(later.to_vec(), Vec::new());
+    let relocation = || relocate("joe", YORK, DEAL);
 
-    for world in overtaken(world(), relocate("joe", YORK, DEAL), later) {
-        let all = world.acme_state().attachments.placed_memberships(&id("joe"));
-        let all = Vec::from_iter(all.iter().map(|it| format!("{} {}", it.group, it.place)));
-        assert_eq!(all, ["cashiers store:deal", "packers store:york"]);
+    for deferred in [relocation(), compound(vec![relocation()], Vec::new())] {
+        for world in overtaken(world(), deferred, later()) {
+            assert_eq!(loans(&world, "joe"), ["cashiers store:deal", "packers store:nice"]);
+        }
     }
+}
+
+#[test]
+fn a_deferred_transfer_ends_the_later_memberships_of_the_old_group() {
+    let deferred = transfer(Transferable::UserGroup, "cashiers", "packers", &["joe"]);
+    let later =
+        vec![loan("joe", "cashiers", NICE, days(0, 7)), staff("cashiers", Verb::Add, &["joe"])];
+
+    for world in overtaken(world(), deferred, compound(later, Vec::new())) {
+        assert_eq!(loans(&world, "joe"), ["packers store:york"]);
+        assert_eq!(world.acme_state().users["joe"].more().groups, []);
+    }
+}
+
+fn loans(world: &World, user: &str) -> Vec<String> {
+    let all = world.acme_state().attachments.placed_memberships(&id(user));
+    all.iter().map(|it| format!("{} {}", it.group, it.place)).collect()
 }
 
 #[test]

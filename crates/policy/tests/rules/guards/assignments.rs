@@ -36,6 +36,10 @@ impl Assignments {
         self.0.difference(&other.0)
     }
 
+    pub fn own_places(&self) -> Self {
+        Self(self.0.iter().filter(|it| it.bundle == "own place").cloned().collect())
+    }
+
     /// The holders whose assignments differ from those in `other`.
     pub fn differing_holders(&self, other: &Self) -> BTreeSet<String> {
         self.0.symmetric_difference(&other.0).map(|it| it.holder.clone()).collect()

@@ -2,8 +2,8 @@
 //! directory, operators and the cluster, while proposals and schedules wait and time passes.
 //!
 //! Each accepted change is judged by seven oracles: `gains`, `previews`, `risks`, `routes`, `reviewed`,
-//! `pending` and `identity`. `CHANGES=200000 SEED=7` makes a longer run. A failure names the seed
-//! that repeats it.
+//! `pending` and `identity`. `places` also judges the rejected ones. `CHANGES=200000 SEED=7` makes a
+//! longer run. A failure names the seed that repeats it.
 
 mod assignments;
 mod draw;
@@ -13,6 +13,7 @@ mod impacts;
 mod limits;
 mod pending;
 mod periods;
+mod places;
 mod previews;
 mod reviewed;
 mod risks;
@@ -160,6 +161,7 @@ struct Coverage {
     accepted: BTreeMap<&'static str, usize>,
     /// See [`reviewed::Ledger::overtaken`].
     overtaken: usize,
+    places: places::Tally,
     previews: previews::Tally,
     routes: routes::Tally,
 }
@@ -184,6 +186,10 @@ fn play(mut world: World, seed: u64, coverage: &mut Coverage) {
     for number in 0..STEPS {
         let (actor, command) = draw::next(&mut rng, &mut world, &rows, number);
         let (before, mutation) = (world.clone(), Mutation::from(&command));
+        if let Err(fault) = coverage.places.judge(&world, &command, number) {
+            unreachable!("seed {seed}, step {number}: {fault}\n{mutation:?}");
+        }
+
         let executed = world.try_as(actor.clone(), command.clone());
         let (Some(row), Outcome::Committed { warnings, .. }) = (executed.row, executed.outcome)
         else {
@@ -250,6 +256,7 @@ fn no_history_gets_past_a_guard() {
         assert!(has_all || seed < first + 20, "some variants are never accepted: {coverage:?}");
     }
     assert!(coverage.overtaken * 100 >= coverage.changes(), "too little overlap: {coverage:?}");
+    assert!(coverage.places.has_searched_many(coverage.changes()), "too few views: {coverage:?}");
     assert!(coverage.previews.has_compared_most(), "too many skipped previews: {coverage:?}");
     assert!(coverage.routes.has_repeated_many(coverage.changes()), "too few routes: {coverage:?}");
     println!("from seed {first} on: {coverage:?}");

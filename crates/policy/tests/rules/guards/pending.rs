@@ -1,5 +1,6 @@
 //! Proposals and schedules keep their meaning, take effect only while their authors and approvers
-//! are trusted, and are neither voided nor cancelled behind anyone's back.
+//! are trusted, and are neither voided nor cancelled behind anyone's back. A scheduled revocation
+//! needs no trust, and so must give nobody anything.
 
 use std::collections::BTreeMap;
 
@@ -8,14 +9,14 @@ use bailiwick_fixtures::world::*;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{CredentialId, ObjectId, UserGroupId};
 use bailiwick_policy::model::access_rule::RuleCommand;
-use bailiwick_policy::mutation::{Mutation, Sender};
+use bailiwick_policy::mutation::{Mutation, Sender, Urgency};
 use bailiwick_policy::schedule::ScheduleId;
 use bailiwick_policy::state::State;
 
 use super::work::schedule_id;
 use super::{Step, Verdict, ensure, user_of, work};
 use crate::administrators::Administrator;
-use crate::histories::{QUESTIONS, STORE_PLACES, access, is_lent_to};
+use crate::histories::{QUESTIONS, STORE_PLACES, access, is_lent_to, moments};
 
 /// The pending work, as the test saw it submitted.
 #[derive(Default)]
@@ -34,6 +35,10 @@ struct Work {
 impl Ledger {
     /// The credentials on whose authority a change takes effect.
     pub fn responsible(&self, step: &Step<'_>) -> Vec<CredentialId> {
+        if self.runs_revocation(step) {
+            return Vec::new();
+        }
+
         // A request carries no authority, provided that its approver is told so.
         let work = self.taking_effect(step).filter(|_| !step.warns("may not make this change"));
         let earlier = work.into_iter().flat_map(|work| &work.credentials);
@@ -45,7 +50,11 @@ impl Ledger {
     pub fn judge(&mut self, step: &Step<'_>) -> Verdict {
         let before = &step.before.state;
         if let Some(work) = self.taking_effect(step) {
-            ensure(!work.is_distrusted, || "distrusted work takes effect".to_owned())?;
+            if self.runs_revocation(step) {
+                judge_revocation(step)?;
+            } else {
+                ensure(!work.is_distrusted, || "distrusted work takes effect".to_owned())?;
+            }
             let group = named_group(before, &work.mutation);
             ensure(group.is_none() || group == work.group, || {
                 format!("work for {:?} takes effect for {group:?}", work.group)
@@ -55,12 +64,36 @@ impl Ledger {
             self.judge_cancellation(step, *id)?;
         }
         self.judge_voiding(step)?;
+        self.judge_survival(step)?;
         self.record(step);
         Ok(())
     }
 
     fn taking_effect(&self, step: &Step<'_>) -> Option<&Work> {
         self.0.get(&step.settled_work()?)
+    }
+
+    fn runs_revocation(&self, step: &Step<'_>) -> bool {
+        matches!(step.mutation, Mutation::RunSchedule { .. })
+            && self.taking_effect(step).is_some_and(|work| is_revocation(&work.mutation))
+    }
+
+    /// A scheduled revocation stays pending until it is run, failed or cancelled.
+    fn judge_survival(&self, step: &Step<'_>) -> Verdict {
+        if matches!(
+            &*step.before.state.effective_mutation(step.mutation),
+            Mutation::RunSchedule { .. }
+                | Mutation::FailSchedule { .. }
+                | Mutation::CancelSchedule { .. }
+        ) {
+            return Ok(());
+        }
+
+        let remaining = work::pending(&step.after.state);
+        let mut schedules = self.0.iter().filter(|(id, _)| !matches!(id, ObjectId::Proposal(..)));
+        let lost =
+            schedules.find(|(id, work)| is_revocation(&work.mutation) && !remaining.contains(id));
+        ensure(lost.is_none(), || format!("a revocation fails: {:?}", lost.map(|(id, _)| id)))
     }
 
     /// A cancellation must need the rights, and the approval, that the schedule needed.
@@ -151,6 +184,41 @@ impl Ledger {
             work.is_distrusted |= work.credentials.iter().any(is_distrusted);
         }
     }
+}
+
+/// Whether deferred work is a suspension, or takes from its holders an assignment or a rule.
+fn is_revocation(mutation: &Mutation) -> bool {
+    match mutation {
+        Mutation::Propose { proposed: nested, .. }
+        | Mutation::Schedule { scheduled: nested, .. } => is_revocation(&nested.mutation),
+        Mutation::Compound { parts, edits, .. } => {
+            edits.is_empty() && parts.iter().all(is_revocation)
+        }
+        Mutation::Basic(
+            Command::Remove { .. }
+            | Command::RemoveIssuer { .. }
+            | Command::DeactivateGroup { .. }
+            | Command::BreakGlass { .. }
+            | Command::AssignControls { .. },
+        )
+        | Mutation::AssignGroupSets { .. }
+        | Mutation::Hours { .. } => false,
+        other => other.operation().urgency == Urgency::Urgent,
+    }
+}
+
+fn judge_revocation(step: &Step<'_>) -> Verdict {
+    let (before, after) = (&step.before.state, &step.after.state);
+    let moments = moments(before, after);
+    let [had, has] = [before, after].map(|state| access(state, &moments, step.changes));
+
+    for (key, answers) in &has {
+        let was_permitted = |at: usize| had.get(key).is_some_and(|earlier| earlier[at]);
+        ensure((0..answers.len()).all(|at| !answers[at] || was_permitted(at)), || {
+            format!("a revocation gives access to {key:?}")
+        })?;
+    }
+    Ok(())
 }
 
 /// Whether some work could take effect at a time.

@@ -1,5 +1,6 @@
 //! Every assignment that a deferred change adds or extends is covered both by what was reviewed and
-//! by what its command would do if it were sent afresh.
+//! by what its command would do if it were sent afresh. A move or a transfer also keeps no assignment
+//! that it would then take away.
 //!
 //! Both bounds come from planning the command as an immediate change, so neither depends on what
 //! the proposal or the schedule stores.
@@ -12,6 +13,7 @@ use bailiwick_policy::ids::{ObjectId, Tick};
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::{Object, Settings};
 use bailiwick_policy::plan::plan;
+use bailiwick_policy::reassignment::Reassignment;
 
 use super::assignments::Assignments;
 use super::{Step, Verdict, work};
@@ -119,11 +121,21 @@ impl Work {
     fn judge(&self, step: &Step<'_>) -> Verdict {
         let fresh = self.result(step.before, Tick(step.after.now));
         let fresh = fresh.map(|it| Bound { name: "its command would give now", results: vec![it] });
-        self.reviews.iter().chain(&fresh).try_for_each(|bound| {
-            bound
-                .judge(step)
-                .map_err(|fault| format!("{fault}: {:?}", Mutation::from(&self.command)))
-        })
+        let mutation = Mutation::from(&self.command);
+        let describe = |fault: String| format!("{fault}: {mutation:?}");
+
+        let before = Assignments::of(&step.before.state);
+        for bound in self.reviews.iter().chain(&fresh) {
+            bound.judge(step, &before).map_err(describe)?;
+        }
+
+        if let Mutation::Reassign { request, .. } = &mutation
+            && !matches!(request, Reassignment::Copy { .. })
+            && let Some(fresh) = &fresh
+        {
+            fresh.judge(step, &before.own_places()).map_err(describe)?;
+        }
+        Ok(())
     }
 
     fn is_overtaken(&self, step: &Step<'_>) -> bool {
@@ -134,20 +146,20 @@ impl Work {
 }
 
 impl Bound {
-    fn judge(&self, step: &Step<'_>) -> Verdict {
+    /// `before` has the assignments that may remain without being covered.
+    fn judge(&self, step: &Step<'_>, before: &Assignments) -> Verdict {
         let org = step.after.acme_state();
-        let before = Assignments::of(&step.before.state);
         let after = Assignments::of(&step.after.state);
 
         // Nothing changes between two boundaries, so these moments stand for all time to come.
         let now = Tick(step.after.now);
-        let all = [&before, &after].into_iter().chain(&self.results);
+        let all = [before, &after].into_iter().chain(&self.results);
         let boundaries = all.flat_map(Assignments::boundaries).filter(|moment| *moment > now);
         let moments: BTreeSet<Tick> = boundaries.chain([now]).collect();
 
-        for added in after.without(&before) {
+        for added in after.without(before) {
             for moment in moments.iter().filter(|moment| added.holds_at(**moment)) {
-                let mut allowed = self.results.iter().chain([&before]);
+                let mut allowed = self.results.iter().chain([before]);
                 if !allowed.any(|it| it.cover(org, added, *moment)) {
                     let limit = Vec::from_iter(self.results.iter().flat_map(|it| it.like(added)));
                     return Err(format!("{added:?} exceeds what {}: {limit:?}", self.name));

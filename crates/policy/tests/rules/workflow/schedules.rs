@@ -53,10 +53,10 @@ fn the_earliest_change_is_next_also_after_a_restart() {
 #[test]
 fn a_change_does_not_run_if_its_author_has_lost_the_right() {
     let mut world = two_owners();
-    let id = schedule(&mut world, "acme-sam", close("north-1"));
+    let id = schedule(&mut world, "acme-sam", allocate(&["north-1"], Some("Admin")));
     world.ok(assign("sam", Verb::Set, &[]));
     assert_eq!(rejection_of_run(&mut world, id), "forbidden");
-    assert!(world.store("north-1").active);
+    assert_eq!(world.store("north-1").group, None);
 }
 
 #[test]
@@ -66,7 +66,7 @@ fn a_right_that_expires_before_the_due_time_does_not_count() {
     let sets = vec![Assign { bounds, ..Assign::new("Desk").at(places(&["zone:North"])) }];
     let (org, user, permissions) = (id("acme"), id("sam"), Vec::new());
     world.ok(Command::AssignSets { org, user, verb: Verb::Set, sets, permissions });
-    let id = schedule(&mut world, "acme-sam", close("north-1"));
+    let id = schedule(&mut world, "acme-sam", resume(store_id("north-1")));
     world.now += HOUR;
     let before_tick = world.rejection_as(Actor::System, step(ScheduleCommand::Run { id }));
     assert_eq!(before_tick.code, RejectionCode::ScheduleNotDue);
@@ -159,11 +159,14 @@ fn only_those_who_could_make_a_change_see_and_cancel_it() {
 }
 
 #[test]
-fn a_change_without_effect_today_needs_the_rights_for_any_outcome() {
+fn seeing_a_schedule_needs_the_rights_for_any_outcome() {
     use bailiwick_fixtures::group_sets::{self, group_sets};
     let mut world = two_owners();
     world.ok(create_set("Groups", &[("Administration/User groups", "VE")]));
     world.ok(give("nor", "Groups", "zone:North"));
+    world.ok(group_sets::carry("Care", "zone:North"));
+    let stock = vec![group_sets::at("stock", &["zone:North"])];
+    world.ok(bailiwick_fixtures::ac::controls("nobody", Verb::Add, stock));
     let remove = |at: &[&str]| group_sets("nobody", Verb::Remove, vec![group_sets::at("Care", at)]);
     let is_cancelled = |world: &mut World, command: Command| {
         let schedule = schedule(world, "acme-ann", command);
