@@ -4,6 +4,7 @@
 //! Pass only the state that the caller may see.
 
 mod batches;
+mod exceptions;
 mod export;
 #[cfg(test)]
 mod export_tests;
@@ -109,6 +110,8 @@ impl PolicyFileError {
 pub struct ApplyOptions {
     /// Removes the objects that a section of the file omits.
     pub prune: bool,
+    /// Removes endpoints even if a broader endpoint would then permit their calls.
+    pub force: bool,
     /// Accepts the export of another organisation. The target keeps its name and its owners.
     pub from_other_org: bool,
 }
@@ -123,7 +126,7 @@ pub fn plan(
     code: &OrgCode,
     options: ApplyOptions,
 ) -> Result<Vec<Command>, PolicyFileError> {
-    let ApplyOptions { prune, from_other_org } = options;
+    let ApplyOptions { prune, force, from_other_org } = options;
     let org = find_org(state, code)?;
     if from_other_org {
         other_org::keep_identity(&mut source.file, org);
@@ -140,7 +143,11 @@ pub fn plan(
     }
     let Source { text, file, .. } = source;
     let changes = Document::from_file(file, org, prune)
-        .and_then(|document| document.changes(state, org, prune))
+        .and_then(|document| {
+            let changes = document.changes(state, org, prune)?;
+            exceptions::check(&document, org, &changes)?;
+            Ok(changes)
+        })
         .map_err(|error| PolicyFileError::Invalid {
             line: locate::line_of(&text, &error.place),
             error,
@@ -150,7 +157,7 @@ pub fn plan(
     if prune && removes && !can_be_previewed(&commands) {
         return Err(PolicyFileError::PruneTooLarge);
     }
-    Ok(commands)
+    Ok(commands.into_iter().map(|command| command.with_force(force)).collect())
 }
 
 /// Returns the changes and the impact of the commands from [`plan`], without validating them. The

@@ -284,6 +284,9 @@ Examples:
     Undo {
         /// Revision of the audit log entry
         revision: u64,
+        /// Remove endpoints even if a broader endpoint would then permit their calls
+        #[arg(long)]
+        force: bool,
     },
     /// Run access reviews, in which managers confirm or revoke their people's rights
     #[command(subcommand, arg_required_else_help = true)]

@@ -212,7 +212,7 @@ async fn plan_to_apply(context: &Context<'_>, args: &Apply) -> Result<Planned, C
 
 impl From<&Apply> for ApplyOptions {
     fn from(args: &Apply) -> Self {
-        Self { prune: args.prune, from_other_org: args.from_other_org }
+        Self { prune: args.prune, force: args.force, from_other_org: args.from_other_org }
     }
 }
 

@@ -3,6 +3,7 @@
 
 pub(super) mod basic;
 mod entry_kind;
+mod force;
 mod operation;
 mod urgency;
 

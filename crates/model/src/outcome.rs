@@ -276,6 +276,8 @@ codes! {
         UserErased = "user_erased",
         UserNameTaken = "user_name_taken",
         VersionRequired = "version_required",
+        /// A broader endpoint would permit the calls of a removed one (AG-41).
+        EndpointFallback = "endpoint_fallback",
     }
 }
 

@@ -4,6 +4,7 @@ pub(crate) mod action_tables;
 pub(crate) mod catalogue;
 pub(crate) mod conditions;
 pub(crate) mod controls;
+pub(crate) mod fallbacks;
 pub(crate) mod groups;
 pub(crate) mod hours;
 pub(crate) mod limits;

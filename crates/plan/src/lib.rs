@@ -237,10 +237,11 @@ fn plan_with_origin(
 
     if !plan.changes.is_empty() {
         let after = validate(state, submission, &plan.changes)?;
-        // A compound change is checked for exclusions as a whole, because a later part can take
-        // away what an earlier one conflicts with.
+        // A compound change is checked for these as a whole, because a later part can take away
+        // what an earlier one conflicts with.
         if !matches!(origin, Origin::Part) && *submission.actor != Actor::System {
             exclusions::check(state, &after, &plan.changes, now)?;
+            access::fallbacks::check(state, &after, submission.mutation, &plan.changes)?;
         }
         plan.after = Some(after);
     }

@@ -64,7 +64,9 @@ pub fn export<'a>(
         return Err(PolicyFileError::ExportForbidden(code.clone()));
     }
 
-    Ok(PolicyExport { document: Document::from_org(org), state, org, has_people: true })
+    let mut document = Document::from_org(org);
+    super::exceptions::mark_absent(&mut document, org);
+    Ok(PolicyExport { document, state, org, has_people: true })
 }
 
 impl PolicyExport<'_> {

@@ -7,7 +7,7 @@ use super::*;
 use crate::testing::{TestBackend, acme};
 use crate::yaml::Budget;
 
-const PRUNE: ApplyOptions = ApplyOptions { prune: true, from_other_org: false };
+const PRUNE: ApplyOptions = ApplyOptions { prune: true, force: false, from_other_org: false };
 
 fn plan_with(
     backend: &TestBackend,
@@ -86,7 +86,7 @@ fn another_organisations_export_is_refused_or_copied_without_its_name_and_owners
         assert_eq!(error.code(), "export_of_other_org");
         assert!(message.contains(origin) && message.contains("`acme`"), "{message}");
 
-        apply(&target, &text, ApplyOptions { prune: true, from_other_org: true });
+        apply(&target, &text, ApplyOptions { from_other_org: true, ..PRUNE });
         let state = target.cluster().state.clone();
         let org = find_org(&state, &acme()).unwrap();
         let users: Vec<&str> = org.users.keys().map(|id| id.as_str()).collect();

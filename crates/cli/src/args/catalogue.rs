@@ -132,6 +132,9 @@ pub enum EndpointVerb {
         method: String,
         /// Path template
         path: String,
+        /// Remove it even if a broader endpoint would then permit its calls
+        #[arg(long)]
+        force: bool,
     },
     /// Manage resources (named sets of endpoints)
     #[command(subcommand, arg_required_else_help = true)]

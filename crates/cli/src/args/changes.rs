@@ -77,6 +77,9 @@ pub struct Apply {
     /// left unchanged. A script confirms the removals with --yes or --expect
     #[arg(long)]
     pub prune: bool,
+    /// Remove endpoints even if a broader endpoint would then permit their calls
+    #[arg(long)]
+    pub force: bool,
     /// Accept the export of another organisation; this one keeps its name and its owners
     #[arg(long)]
     pub from_other_org: bool,

@@ -169,13 +169,25 @@ pub struct OpenApiFlags {
     /// --yes
     #[arg(long, conflicts_with = "resume")]
     pub prune: bool,
+    /// OpenAPI: prune an endpoint even if a broader one would then permit its calls
+    #[arg(long, requires = "prune")]
+    pub force: bool,
+    /// OpenAPI: let endpoints join the resources of another API, whose grants then apply to them
+    #[arg(long, conflicts_with = "resume")]
+    pub share_resources: bool,
 }
 
 impl From<&OpenApiFlags> for openapi::Options {
     fn from(flags: &OpenApiFlags) -> Self {
-        let OpenApiFlags { base_path, read_prefix, resource_prefix, open_anonymous, prune } =
-            flags.clone();
-        Self { base_path, read_prefixes: read_prefix, resource_prefix, open_anonymous, prune }
+        Self {
+            base_path: flags.base_path.clone(),
+            read_prefixes: flags.read_prefix.clone(),
+            resource_prefix: flags.resource_prefix.clone(),
+            open_anonymous: flags.open_anonymous,
+            prune: flags.prune,
+            force: flags.force,
+            share_resources: flags.share_resources,
+        }
     }
 }
 

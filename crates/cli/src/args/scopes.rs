@@ -94,7 +94,8 @@ pub enum ActionsVerb {
         /// A row: ACTION=SCOPE, with further scopes after commas if any one is sufficient. Limits
         /// follow `if`, as in `issue=SCOPE if resource.amount >= 0 and resource.amount <= 50`, and
         /// any row can then permit a request. In a table without them, the first row that matches
-        /// applies: `ACTION[resource.PROPERTY=VALUE]=SCOPE`, or the same with `action.PROPERTY`
+        /// applies: `ACTION[resource.PROPERTY=VALUE]=SCOPE`, or the same with `action.PROPERTY`.
+        /// A request must then send the property, unless the word `optional` precedes it
         /// (repeatable)
         #[arg(long = "row", value_name = "ROW", value_parser = parse_row, required_unless_present_any = ["file", "creator_property"])]
         rows: Vec<Row>,
@@ -116,9 +117,12 @@ pub enum ActionsVerb {
         /// Number of the row, from 1
         #[arg(long, value_name = "N")]
         row: usize,
-        /// Conditions that must all hold, joined with `and`; an empty value removes them (repeatable)
+        /// Conditions that must all hold, joined with `and` (repeatable)
         #[arg(long, value_name = "TESTS", required = true)]
         require: Vec<String>,
+        /// Drop the row's conditions that --require omits, instead of refusing the change
+        #[arg(long)]
+        drop_omitted: bool,
     },
     /// Show an entity's action table
     #[command(

@@ -6,7 +6,7 @@ use bailiwick_admin::action_table;
 use bailiwick_admin::results::attachments::{ActionRowRecord, ActionTableView};
 use bailiwick_admin::yaml::Budget;
 use bailiwick_policy::action_table::Table;
-use bailiwick_policy::condition::parse_all;
+use bailiwick_policy::condition::{Clause, parse_all};
 use bailiwick_policy::ids::ScopeId;
 use bailiwick_policy::object::{Attachment, AttachmentEdit, AttachmentKind, AttachmentValue};
 
@@ -43,8 +43,8 @@ pub(super) fn action<'a>(context: &'a Context<'_>, verb: &'a ActionsVerb) -> Act
             let edits = edits.clear(AttachmentKind::ActionTable);
             Ok(edits.after(context.org().await?, None))
         }),
-        ActionsVerb::Edit { entity, row, require } => {
-            Action::plan(edit(context, entity, *row, require))
+        ActionsVerb::Edit { entity, row, require, drop_omitted } => {
+            Action::plan(edit(context, entity, *row, require, *drop_omitted))
         }
         ActionsVerb::Show { entity } => Action::query(show(context, entity)),
     }
@@ -55,6 +55,7 @@ async fn edit(
     entity: &str,
     number: usize,
     tests: &[String],
+    drop_omitted: bool,
 ) -> Result<Plan, CliError> {
     let require = parse_all(&tests.join(" and ")).map_err(CliError::Usage)?;
     let (org, target) = (context.org().await?, entity_id(context, entity).await?);
@@ -67,8 +68,18 @@ async fn edit(
     let stored = attachments::read_all(context.api, request).await?.pop().ok_or_else(missing)?;
     let reads = vec![(stored.id(), stored.meta.revision)];
     let AttachmentValue::ActionTable(mut table) = stored.value else { return Err(missing()) };
-    table.rows.get_mut(number.wrapping_sub(1)).ok_or_else(missing)?.require = require;
+
+    let row = table.rows.get_mut(number.wrapping_sub(1)).ok_or_else(missing)?;
+    let clause = Clause { tests: require, ..Clause::default() };
+    if !drop_omitted && let Some(test) = row.require.iter().find(|test| clause.drops(test)) {
+        return Err(CliError::Local(format!(
+            "row {number} would lose the condition `{test}`: repeat it in --require, or pass \
+             --drop-omitted"
+        )));
+    }
+    row.require = clause.tests;
     table.declare_properties();
+
     let edit = AttachmentEdit::Set { target, value: AttachmentValue::ActionTable(table) };
     Ok(Plan { reads, ..vec![edit.into_command(org)].into() })
 }

@@ -34,8 +34,8 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a EndpointVerb) -> Ac
         EndpointVerb::Edit { method, path, fields } => Action::command(async {
             build::put_endpoint(context.org().await?, PutMode::Edit, method, path, fields)
         }),
-        EndpointVerb::Remove { method, path } => Action::command(async {
-            Ok(Command::Remove { target: endpoint_id(context, method, path).await?, force: false })
+        EndpointVerb::Remove { method, path, force } => Action::command(async {
+            Ok(Command::Remove { target: endpoint_id(context, method, path).await?, force: *force })
         }),
         EndpointVerb::Resource(verb) => resource_action(context, verb),
         EndpointVerb::List { listing, resource, class } => Action::query(async {

@@ -51,7 +51,7 @@ pub(crate) async fn diff(context: &Context<'_>, args: &Diff) -> Result<DiffResul
     let Diff { from, to, file, prune, from_other_org, exit_code } = args.clone();
     let differences = match (file, from) {
         (Some(file), _) => {
-            let options = ApplyOptions { prune, from_other_org };
+            let options = ApplyOptions { prune, force: false, from_other_org };
             Differences::File(with_file(context, &file, options).await?)
         }
         (None, Some(from)) => {

@@ -102,13 +102,15 @@ pub(crate) fn retry_key(
             ("Catalogue", arguments, Some(file_digest(file)?))
         }
         Subcommand::Policy(PolicyVerb::Apply(args)) => {
-            let Apply { file, prune, from_other_org, expect, allow_interim_access: _ } = args;
+            let Apply { file, prune, force, from_other_org, expect, allow_interim_access: _ } =
+                args;
             let arguments = if *from_other_org {
                 record!("Apply",
                     "file": file, "prune": prune, "expect": expect, "from_other_org": from_other_org)
             } else {
                 record!("Apply", "file": file, "prune": prune, "expect": expect)
             };
+            let arguments = with_flag(arguments, "force", &force.then_some(true));
             ("Apply", arguments, Some(file_digest(file)?))
         }
         _ => return None,

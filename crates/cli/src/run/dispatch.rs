@@ -41,7 +41,9 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, subcommand: &'a Subcommand) -
         Subcommand::WhatCan(args) => Action::query(who_can::what_can(context, args)),
         Subcommand::Whoami => Action::query(whoami::whoami(context)),
 
-        Subcommand::Undo { revision } => Action::command(audit::undo(context, Revision(*revision))),
+        Subcommand::Undo { revision, force } => Action::command(async {
+            Ok(audit::undo(context, Revision(*revision)).await?.with_force(*force))
+        }),
 
         Subcommand::Org(verb) => orgs::action(context, verb),
         Subcommand::Zone(verb) => places::tree_action(context, places::Tree::Zones, verb),

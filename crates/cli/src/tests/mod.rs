@@ -15,6 +15,7 @@ mod codes;
 mod deferred;
 mod delivery;
 mod directories;
+mod endpoint_guards;
 mod followers;
 mod grammar;
 mod help;

@@ -14,6 +14,7 @@ mod credential_terms;
 mod deferred;
 mod deferred_assignments;
 mod directories;
+mod fallbacks;
 mod follower_keys;
 mod group_sets_delegation;
 mod periods;

@@ -318,13 +318,17 @@ pub(super) fn group_part(group: &Group) -> GroupPart {
         let levels = grant.levels.to_string();
         let cell = match &grant.narrow {
             None => CellPart::Whole(levels),
-            Some(Narrow::Only(only)) => {
-                CellPart::Narrowed(NarrowedCell { levels, only: only.clone(), except: Vec::new() })
-            }
+            Some(Narrow::Only(only)) => CellPart::Narrowed(NarrowedCell {
+                levels,
+                only: only.clone(),
+                except: Vec::new(),
+                except_absent: Vec::new(),
+            }),
             Some(Narrow::Except(except)) => CellPart::Narrowed(NarrowedCell {
                 levels,
                 only: Vec::new(),
                 except: except.clone(),
+                except_absent: Vec::new(),
             }),
         };
         let cells = grants.entry(grant.resource.clone()).or_default();
@@ -354,20 +358,9 @@ pub(super) fn group(org: &OrgCode, id: &GroupId, part: &GroupPart) -> Result<Gro
             };
             let (levels, narrow) = match cell {
                 CellPart::Whole(levels) => (levels, None),
-                CellPart::Narrowed(cell) => match (cell.only.is_empty(), cell.except.is_empty()) {
-                    (false, true) => (&cell.levels, Some(Narrow::Only(cell.only.clone()))),
-                    (true, false) => (&cell.levels, Some(Narrow::Except(cell.except.clone()))),
-                    (true, true) => {
-                        return Err(bad(
-                            at(),
-                            "`only` or `except` is empty: list endpoints, or give only the \
-                             levels to grant the whole cell",
-                        ));
-                    }
-                    (false, false) => {
-                        return Err(bad(at(), "a cell cannot have both `only` and `except`"));
-                    }
-                },
+                CellPart::Narrowed(cell) => {
+                    (&cell.levels, Some(narrowing(cell).map_err(|why| bad(at(), why))?))
+                }
             };
             let levels: Levels = levels.parse().map_err(|why| bad(at(), why))?;
             if !levels.is_empty() {
@@ -386,6 +379,19 @@ pub(super) fn group(org: &OrgCode, id: &GroupId, part: &GroupPart) -> Result<Gro
         grants: Arc::new(grants),
         meta: Meta::default(),
     })
+}
+
+fn narrowing(cell: &NarrowedCell) -> Result<Narrow, &'static str> {
+    let except = [&cell.except[..], &cell.except_absent[..]].concat();
+    match (cell.only.is_empty(), except.is_empty()) {
+        (false, true) => Ok(Narrow::Only(cell.only.clone())),
+        (true, false) => Ok(Narrow::Except(except)),
+        (true, true) => {
+            Err("`only` or `except` is empty: list endpoints, or give only the levels \
+                             to grant the whole cell")
+        }
+        (false, false) => Err("a cell cannot have both `only` and `except`"),
+    }
 }
 
 pub(super) fn control_part(control: &Control) -> ControlPart {

@@ -456,6 +456,9 @@ pub struct NarrowedCell {
     pub only: Vec<EndpointId>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub except: Vec<EndpointId>,
+    /// Further exceptions, which are not endpoints of the cell at present.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub except_absent: Vec<EndpointId>,
 }
 
 /// An assignment of a bundle.

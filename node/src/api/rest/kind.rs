@@ -241,7 +241,7 @@ pub struct Search {
 
 #[derive(Deserialize, JsonSchema)]
 struct Force {
-    /// Also removes what depends on the object.
+    /// Deletes the object even if others depend on it.
     #[serde(default)]
     force: bool,
 }

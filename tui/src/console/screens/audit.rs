@@ -402,7 +402,7 @@ pub fn undo(model: &mut Model, change: Option<(Revision, String)>) {
 
     // If another command is in flight, the pending request is that command's and must not change.
     let was_idle = !model.asked.contains_key(&QueryKey::Words);
-    let undo = Subcommand::Undo { revision: revision.0 };
+    let undo = Subcommand::Undo { revision: revision.0, force: false };
     let command = Invocation::shown_as(undo, &["undo", &revision.to_string()]);
     command_line::ask(model, command, None, None);
 

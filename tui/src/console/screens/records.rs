@@ -287,7 +287,9 @@ fn removable(model: &Model) -> Result<ObjectId, &'static str> {
 
 fn remove(model: &mut Model, _: &mut Effects) {
     let Ok(target) = removable(model) else { return };
-    let command = Command::Remove { target: target.clone(), force: true };
+    // Forcing the removal of an endpoint gives access, whereas for other objects it takes some away.
+    let force = !matches!(target, ObjectId::Endpoint(..));
+    let command = Command::Remove { target: target.clone(), force };
     let staged = Staged::new(format!("delete {target}"), command);
     pipeline::stage(model, [Staged { target: Some(target), ..staged }]);
 }

@@ -12,7 +12,7 @@ use bailiwick_policy::object::AttachmentEdit;
 use bailiwick_rpc::api::encode_command;
 
 use super::parsed::{ParsedFile, Rows};
-use super::{openapi, openings, users};
+use super::{openings, users};
 use crate::import::error::ImportError;
 use crate::submit::BATCH_BYTES_MAX;
 
@@ -40,7 +40,7 @@ impl ParsedFile {
 
         // These commands follow the rows, so an interrupted import can leave new stores without
         // their hours and tills, or endpoints that are still to be removed.
-        let mut commands = openapi::removals(&self.pruned, org);
+        let mut commands = self.pruned.clone();
         commands.extend(self.hours.commands(org));
         commands.extend(openings::till_commands(&self.openings, org));
 

@@ -24,7 +24,6 @@ use bailiwick_policy::ids::ResourceId;
 use bailiwick_policy::path;
 
 use self::document::Document;
-pub(super) use self::dropped::removals;
 pub(super) use self::existing::keep_existing_settings;
 pub use self::tree::{DOCUMENT_DEPTH_MAX, DOCUMENT_VALUES_MAX};
 use super::notes::Notes;

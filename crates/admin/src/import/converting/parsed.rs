@@ -1,11 +1,9 @@
 //! The rows of a file, with its errors and notes.
 
 use std::collections::HashSet;
-use std::sync::Arc;
 
-use bailiwick_policy::command::{ConceptRow, EndpointRow, StoreRow, TillRow, ZoneRow};
+use bailiwick_policy::command::{Command, ConceptRow, EndpointRow, StoreRow, TillRow, ZoneRow};
 use bailiwick_policy::labels::LabelEdits;
-use bailiwick_policy::object::Endpoint;
 
 use super::hours::StoreHours;
 use super::notes::Notes;
@@ -64,7 +62,7 @@ pub struct ParsedFile {
     /// The operation of each row of an OpenAPI document, such as `GET /orders`.
     pub operations: Vec<String>,
     /// The endpoints that the import removes, because their document no longer has them.
-    pub(super) pruned: Vec<Arc<Endpoint>>,
+    pub(super) pruned: Vec<Command>,
     /// What a sync does besides replacing the objects in its rows.
     pub(super) sync: Option<Leavers>,
     /// Every key in a CSV file, including those of invalid rows.

@@ -149,8 +149,8 @@ fn check_format_flags(args: &Import, layout: &Layout) -> Result<(), CliError> {
     if args.kind != ImportKind::OpenApi {
         if args.openapi != OpenApiFlags::default() {
             return Err(usage(
-                "--base-path, --read-prefix, --resource-prefix, --open-anonymous and --prune apply \
-                 only to `import openapi`",
+                "--base-path, --read-prefix, --resource-prefix, --share-resources, \
+                 --open-anonymous and --prune apply only to `import openapi`",
             ));
         }
         return Ok(());

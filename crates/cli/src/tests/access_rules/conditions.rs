@@ -53,6 +53,14 @@ fn a_limit_is_explained_previewed_reviewed_and_undone() {
 }
 
 #[test]
+fn an_edit_of_a_row_drops_a_condition_only_on_request() {
+    let fake = shop();
+
+    assert_refused(&fake, &RAISE.replace("--drop-omitted", ""), &["would lose the condition"]);
+    assert_eq!(run(&fake, &format!("check {REFUND}")).exit, Exit::Denied);
+}
+
+#[test]
 fn a_faulty_condition_is_rejected_with_its_line() {
     for (test, problem) in [
         ("resource.amount =< 20", "expected a number"),

@@ -117,13 +117,48 @@ fn an_operation_that_left_the_document_is_listed_and_removed_only_by_prune() {
 }
 
 #[test]
-fn prune_keeps_an_endpoint_whose_calls_another_one_would_permit() {
+fn pruning_an_endpoint_whose_calls_another_one_would_permit_needs_force() {
     let fake = Fake::acme();
     let first =
         "openapi: 3.0.0\nservers: [{url: /fleet}]\npaths:\n  /vans/{id}:\n    get: {tags: [Van]}\n";
     let both = format!("{first}  /vans/export:\n    get: {{tags: [Export]}}\n");
     done(&fake, &format!("import openapi {}", file(&fake, "api.yaml", &both)));
-    let seen = done(&fake, &format!("import openapi {} --prune", file(&fake, "api.yaml", first)));
-    assert!(seen.stderr.contains("--prune keeps it"), "{}", seen.stderr);
+    done(&fake, "endpoint edit GET /fleet/vans/{id} --open");
+
+    let line = format!("import openapi {} --prune --yes", file(&fake, "api.yaml", first));
+    let seen = bailiwick(&fake, &line);
+    assert!(seen.stderr.contains("add --force"), "{}", seen.stderr);
     assert!(endpoint(&fake, "GET /fleet/vans/export").is_some());
+
+    done(&fake, &format!("{line} --force"));
+    assert_eq!(endpoint(&fake, "GET /fleet/vans/export"), None);
+}
+
+#[test]
+fn an_api_joins_the_resource_of_another_only_on_request() {
+    let fake = Fake::acme();
+    let text = "openapi: 3.0.0\npaths:\n  /admin/customers:\n    delete: {tags: [Customer]}\n";
+    let line = format!("import openapi {}", file(&fake, "api.yaml", text));
+
+    let seen = bailiwick(&fake, &line);
+    assert!(seen.stderr.contains("--share-resources"), "{}", seen.stderr);
+    assert_eq!((seen.exit, endpoint(&fake, "DELETE /admin/customers")), (Exit::Failed, None));
+
+    done(&fake, &format!("{line} --share-resources"));
+    done(&fake, &line);
+}
+
+#[test]
+fn an_operation_that_gains_scopes_is_closed_but_one_opened_by_hand_stays_open() {
+    let fake = Fake::acme();
+    let import = |security: &str, options: &str| {
+        let text = format!("openapi: 3.0.0\npaths:\n  /vans:\n    get: {{security: {security}}}\n");
+        done(&fake, &format!("import openapi {} {options}", file(&fake, "api.yaml", &text)));
+        endpoint(&fake, "GET /vans").unwrap().routes.unwrap().open
+    };
+
+    assert!(import("[]", "--open-anonymous"));
+    assert!(!import("[{o: [fleet]}]", ""));
+    done(&fake, "endpoint edit GET /vans --open");
+    assert!(import("[{o: [fleet]}]", ""));
 }

@@ -3,17 +3,18 @@
 //! Changing an endpoint changes who may make its calls. In addition, a new endpoint takes calls
 //! from less specific ones, and a removed endpoint leaves its calls to them. Every check here
 //! therefore compares `old`, the endpoint that matched some calls before the plan (if any), with
-//! `new`, the endpoint that matches them after it.
+//! `new`, the endpoint that matches them after it. [`Fallbacks`] makes the same comparison for every
+//! actor, as if they could grant nothing.
 
 use std::collections::BTreeSet;
 
 use bailiwick_model::cell::Cell;
-use bailiwick_model::ids::{EndpointId, GroupId, ObjectId, ScopeId};
+use bailiwick_model::ids::{EndpointId, GroupId, ObjectId, OrgCode, ScopeId};
 use bailiwick_model::object::{Delta, Group, Routes};
 use bailiwick_model::place::Place;
 use bailiwick_model::platform::ScopeLevel;
 use bailiwick_model::scopes;
-use bailiwick_model::state::OrgState;
+use bailiwick_model::state::{OrgState, State};
 
 use super::holder::Right;
 use super::{Delegation, Snapshot};
@@ -32,19 +33,64 @@ impl Delegation<'_> {
             return Vec::new();
         }
 
+        // Assigning Admin already granted every future endpoint.
+        let may_edit_groups = self.giver_edits_access_groups(&Place::Org);
+        let in_use = groups_in_use(self.before.org).into_iter();
+        let protected = in_use.filter(|group| !may_edit_groups && !group.wildcard);
         let check = EndpointCheck {
             before: self.before,
             after: self.after,
-            old_templates: Templates::read(&self.before.state.platform, self.before.org),
-            new_templates: Templates::read(&self.after.state.platform, self.after.org),
             giver_rights: self.unrestricted_giver_rights(),
-            protected_groups: if self.giver_edits_access_groups(&Place::Org) {
-                Vec::new()
-            } else {
-                groups_in_use(self.before.org)
-            },
+            protected_groups: protected.map(|group| (Some(group), group)).collect(),
         };
-        ids.iter().filter_map(|id| Some(check.find_opening(id)?.describe(id))).collect()
+
+        let templates =
+            [self.before, self.after].map(|side| Templates::read(&side.state.platform, side.org));
+        ids.iter().filter_map(|id| Some(check.find_opening(&templates, id)?.describe(id))).collect()
+    }
+}
+
+/// Finds the endpoints that get the calls of one that matches nothing after a plan (AG-41).
+pub struct Fallbacks<'a> {
+    check: EndpointCheck<'a>,
+    templates: Templates<'a>,
+}
+
+impl<'a> Fallbacks<'a> {
+    /// Returns `None` unless both states have the organisation.
+    pub fn new(before: &'a State, after: &'a State, org: &OrgCode) -> Option<Self> {
+        let before = Snapshot { state: before, org: before.orgs.get(org)? };
+        let after = Snapshot { state: after, org: after.orgs.get(org)? };
+
+        let in_use = groups_in_use(after.org).into_iter();
+        let protected_groups =
+            in_use.map(|group| (before.org.groups.get(&group.id).map(|it| &**it), group)).collect();
+        let check =
+            EndpointCheck { before, after, giver_rights: BTreeSet::new(), protected_groups };
+        Some(Self { check, templates: Templates::read(&after.state.platform, after.org) })
+    }
+
+    /// The endpoint with an ID after the plan. It can be the platform's.
+    pub fn get(&self, id: &EndpointId) -> Option<MatchedEndpoint<'a>> {
+        self.templates.get(id)
+    }
+
+    /// Returns an endpoint that gets calls of the template `id`, and permits them to someone whom
+    /// `lost` denies.
+    pub fn find_wider(&self, lost: MatchedEndpoint<'_>, id: &EndpointId) -> Option<&'a EndpointId> {
+        let fallbacks = match self.get(id) {
+            Some(replacement) => vec![Some(replacement)],
+            None => self.templates.behind(id),
+        };
+
+        // An endpoint that nothing grants is denied even to owners.
+        let is_closed = lost.is_unmapped(self.check.before.org)
+            && lost.routes().is_none_or(|routes| !routes.open);
+        let is_wider = |fallback: &MatchedEndpoint<'_>| {
+            (is_closed && !fallback.is_unmapped(self.check.after.org))
+                || self.check.compare(Some(lost), *fallback).is_some()
+        };
+        fallbacks.into_iter().flatten().find(is_wider).map(|fallback| fallback.id())
     }
 }
 
@@ -71,27 +117,29 @@ impl Opening {
 struct EndpointCheck<'a> {
     before: Snapshot<'a>,
     after: Snapshot<'a>,
-    old_templates: Templates<'a>,
-    new_templates: Templates<'a>,
     /// An endpoint has no place or period, so only the giver's unrestricted rights count.
     giver_rights: BTreeSet<&'a Right>,
-    /// The access groups that must not gain calls, because the giver may not edit them.
-    protected_groups: Vec<&'a Group>,
+    /// The access groups that must not gain calls: as they count for `old`, and for `new`.
+    protected_groups: Vec<(Option<&'a Group>, &'a Group)>,
 }
 
 impl EndpointCheck<'_> {
     /// Checks all calls that are affected when an endpoint is changed, created or removed.
-    fn find_opening(&self, id: &EndpointId) -> Option<Opening> {
-        match (self.old_templates.get(id), self.new_templates.get(id)) {
+    fn find_opening(
+        &self,
+        [old_templates, new_templates]: &[Templates<'_>; 2],
+        id: &EndpointId,
+    ) -> Option<Opening> {
+        match (old_templates.get(id), new_templates.get(id)) {
             (Some(old), Some(new)) => self.compare(Some(old), new),
             (None, Some(new)) => {
                 // A new endpoint that is open to nobody needs no further comparison.
                 self.compare(None, new)?;
-                let shadowed = self.old_templates.behind(id);
+                let shadowed = old_templates.behind(id);
                 shadowed.into_iter().find_map(|old| self.compare(old, new))
             }
             (Some(old), None) => {
-                let exposed = self.new_templates.behind(id);
+                let exposed = new_templates.behind(id);
                 exposed.into_iter().flatten().find_map(|new| self.compare(Some(old), new))
             }
             (None, None) => None,
@@ -184,9 +232,11 @@ impl EndpointCheck<'_> {
         old: Option<MatchedEndpoint<'_>>,
         new: MatchedEndpoint<'_>,
     ) -> bool {
-        self.protected_groups.iter().any(|group| {
+        self.protected_groups.iter().any(|&(earlier, group)| {
             group_permits(self.after.org, group, new)
-                && !old.is_some_and(|old| group_permits(self.before.org, group, old))
+                && !earlier
+                    .zip(old)
+                    .is_some_and(|(it, old)| group_permits(self.before.org, it, old))
         })
     }
 }
@@ -220,11 +270,11 @@ fn group_permits(org: &OrgState, group: &Group, endpoint: MatchedEndpoint<'_>) -
 }
 
 /// Returns the access groups that a store or an application has, or that a store gets back when
-/// break-glass access ends. Admin is omitted: assigning it already granted every future endpoint.
+/// break-glass access ends.
 fn groups_in_use(org: &OrgState) -> Vec<&Group> {
     let awaited: BTreeSet<&GroupId> = org.groups_awaited().map(|(group, _)| group).collect();
     let mut groups = Vec::new();
-    for group in org.groups.values().filter(|group| !group.wildcard) {
+    for group in org.groups.values() {
         let id = &group.id;
         let store_count = org.stores_explicit(id) + org.stores_inherited(id);
         if store_count > 0 || awaited.contains(id) || org.group_applications.contains_key(id) {

@@ -49,6 +49,7 @@ use bailiwick_model::place_set::PlaceSet;
 use bailiwick_model::scopes::tighter;
 use bailiwick_model::state::{OrgState, State};
 
+pub use self::endpoints::Fallbacks;
 pub use self::giver::Giver;
 use self::holder::{Holder, Right};
 use self::may_assign::Exemption;

@@ -226,7 +226,7 @@ proptest! {
             let Some(mut row) = play(&mut world, step).row else { continue };
             let (mut undone, mut command) = (world.clone(), step.command.clone());
             for _ in 0..2 {
-                let (after, undoing) = (live_content(&undone.state), undo(&row));
+                let (after, undoing) = (live_content(&undone.state), undo(&row).with_force(true));
                 let executed = undone.try_as(operator(), undoing.clone());
                 if let Outcome::Rejected(no) = executed.outcome {
                     prop_assert!(no.code == RejectionCode::NotUndoable, "{}: {}", row.command, no);
@@ -263,7 +263,7 @@ proptest! {
             return Ok(());
         }
         for row in rows.iter().rev() {
-            let outcome = world.try_as(operator(), undo(row)).outcome;
+            let outcome = world.try_as(operator(), undo(row).with_force(true)).outcome;
             prop_assert!(matches!(outcome, Outcome::Committed { .. }), "{}: {outcome:?}", row.command);
         }
         prop_assert_eq!(live_content(&world.state), begin);

@@ -27,7 +27,8 @@ pub fn register(api: &mut Api) {
     api.readable::<Endpoints>();
     api.creatable::<Endpoints>();
     api.replaceable::<Endpoints>(false);
-    api.deletable::<Endpoints>();
+    api.deletable_with_force::<Endpoints>()
+        .description("`force` is required if a broader endpoint would then permit its calls.");
 }
 
 pub struct Endpoints;

@@ -153,6 +153,12 @@ struct OpenApiMapping {
     /// Removes the endpoints of this API that the document no longer has.
     #[serde(default)]
     prune: bool,
+    /// Prunes an endpoint even if a broader one would then permit its calls.
+    #[serde(default)]
+    force: bool,
+    /// Lets endpoints join the resources of another API, whose grants then apply to them.
+    #[serde(default)]
+    share_resources: bool,
 }
 
 impl OpenApiMapping {
@@ -167,6 +173,8 @@ impl OpenApiMapping {
             resource_prefix: prefix.map_err(|cause| Problem::invalid("resource_prefix", cause))?,
             open_anonymous: self.open_anonymous,
             prune: self.prune,
+            force: self.force,
+            share_resources: self.share_resources,
         })
     }
 }

@@ -60,6 +60,9 @@ struct ApplyQuery {
     /// Removes the objects that a section of the file omits.
     #[serde(default)]
     prune: bool,
+    /// Removes endpoints even if a broader endpoint would then permit their calls.
+    #[serde(default)]
+    force: bool,
     /// Accepts the export of another organisation. This one keeps its name and its owners.
     #[serde(default)]
     from_other_org: bool,
@@ -74,8 +77,8 @@ struct BatchQuery {
 }
 
 impl From<ApplyQuery> for ApplyOptions {
-    fn from(ApplyQuery { prune, from_other_org }: ApplyQuery) -> Self {
-        Self { prune, from_other_org }
+    fn from(ApplyQuery { prune, force, from_other_org }: ApplyQuery) -> Self {
+        Self { prune, force, from_other_org }
     }
 }
 

@@ -207,7 +207,8 @@ fn edit_row(model: &mut Model, right: &ActionRight) {
     let row = right.row;
     let build = move |lines: [FormEntry; ROW_LINES]| {
         let require = lines.into_iter().filter_map(|line| line.text).collect();
-        let edit = ActionsVerb::Edit { entity: entity.clone(), row, require };
+        // The form starts with the row's conditions, so the user has deleted any that it lacks.
+        let edit = ActionsVerb::Edit { entity: entity.clone(), row, require, drop_omitted: true };
         Ok(Subcommand::AccessControl(ControlVerb::Entity(EntityVerb::Actions(edit))))
     };
 

@@ -11,7 +11,6 @@ use bailiwick_policy::command::{Command, EndpointRow};
 use bailiwick_policy::ids::{OrgCode, ResourceId};
 use bailiwick_policy::limits::IMPORT_ROWS_MAX;
 use bailiwick_policy::object::{Delta, Endpoint, Object};
-use bailiwick_policy::path::{method_and_parts, takes_calls};
 
 use super::Options;
 
@@ -54,16 +53,6 @@ fn belongs_to_api(
     }
 }
 
-/// The ID among `remaining` that would match an endpoint's requests if the endpoint were removed.
-/// The grants of that fallback would then apply to them.
-pub(super) fn find_fallback<'a>(
-    endpoint: &Endpoint,
-    remaining: &'a [String],
-) -> Option<&'a String> {
-    let own = method_and_parts(endpoint.id.as_str());
-    remaining.iter().find(|id| takes_calls(&own, &method_and_parts(id)))
-}
-
 /// The segments that a row's path has before those of its operation, between slashes.
 fn base_path(path: &str, operation: &str) -> String {
     let own = operation.split('/').skip(1).filter(|segment| !segment.is_empty()).count();
@@ -73,12 +62,12 @@ fn base_path(path: &str, operation: &str) -> String {
 }
 
 /// The commands that remove endpoints, unless they have changed meanwhile.
-pub fn removals(endpoints: &[Arc<Endpoint>], org: &OrgCode) -> Vec<Command> {
+pub(super) fn removals(endpoints: &[Arc<Endpoint>], org: &OrgCode, force: bool) -> Vec<Command> {
     let removal =
         |it: &Arc<Endpoint>| Delta { before: Some(Object::Endpoint(it.clone())), after: None };
     let command = |chunk: &[_]| Command::Apply {
         org: org.clone(),
         changes: chunk.iter().map(removal).collect(),
     };
-    endpoints.chunks(IMPORT_ROWS_MAX).map(command).collect()
+    endpoints.chunks(IMPORT_ROWS_MAX).map(|chunk| command(chunk).with_force(force)).collect()
 }

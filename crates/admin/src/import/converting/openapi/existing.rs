@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use bailiwick_policy::access::Level;
 use bailiwick_policy::command::{EndpointRow, Field};
-use bailiwick_policy::ids::OrgCode;
+use bailiwick_policy::ids::{OrgCode, ResourceId};
 use bailiwick_policy::object::Endpoint;
 use bailiwick_policy::path;
 use bailiwick_policy::report::list::{Item, List};
@@ -19,6 +19,8 @@ use super::{Options, dropped};
 use crate::backend::{CallError, Reader};
 use crate::import::converting::notes::openapi::{Note, NoteCode, Remarks};
 use crate::import::converting::parsed::{ParsedFile, Rows};
+use crate::import::error::{RowError, RowErrorCode};
+use crate::import::recognising::syntax::OptionSyntax;
 
 /// Keeps the resources and names of existing endpoints, and notes how the rest is affected.
 /// Does nothing for a file that is not an OpenAPI document.
@@ -46,23 +48,29 @@ pub async fn keep_existing_settings(
 
     // Match the rows, which leaves in `endpoints` those that the document does not have.
     let described = rows.clone();
-    let mut remaining = Vec::new();
+    let mut foreign =
+        if options.share_resources { HashSet::new() } else { foreign_resources(&endpoints, rows) };
     for ((row, &line), place) in rows.iter_mut().zip(&file.lines).zip(&file.operations) {
-        let Ok(template) = path::template(&row.path) else { continue };
-        let id = format!("{} {}", row.method, template.canonical);
+        let Some(id) = id_of(row) else { continue };
+        let existing = endpoints.remove(id.as_str());
+        close_if_secured(row, existing.map(|endpoint| &**endpoint));
 
         let mut remarks = Remarks::new();
-        if let Some(endpoint) = endpoints.remove(id.as_str()) {
+        if let Some(endpoint) = existing {
             compare(row, endpoint, &mut remarks);
         } else if let Some(resource) = row.resource.value()
             && resources.contains(resource.as_str())
         {
             remarks.push((NoteCode::ResourceExists, format!("`{resource}`")));
+            if foreign.remove(resource) {
+                let message = describe_sharing(resource, file.syntax);
+                let code = RowErrorCode::InvalidValue;
+                file.errors.push(RowError::new(line, place.as_str(), code, message));
+            }
         }
 
         let note = |(code, detail)| Note { code, line, place: place.clone(), detail };
         notes.extend(remarks.into_iter().map(note));
-        remaining.push(id);
     }
 
     // A document with errors lacks some of its operations.
@@ -73,43 +81,56 @@ pub async fn keep_existing_settings(
         let skipped = Vec::from_iter(notes.iter().filter(|note| note.code == NoteCode::Skipped));
         dropped.retain(|it| !skipped.iter().any(|note| it.template.ends_with(&note.place)));
 
+        let code = if options.prune { NoteCode::Removed } else { NoteCode::Dropped };
         for endpoint in &dropped {
-            endpoints.remove(endpoint.id.as_str());
+            let place = format!("{} {}", endpoint.method, endpoint.template);
+            notes.push(Note { code, line: 0, place, detail: String::new() });
         }
-        remaining.extend(endpoints.into_keys().map(str::to_owned));
-        file.pruned.extend(select_pruned(dropped, &remaining, options, notes));
+        if options.prune {
+            file.pruned = dropped::removals(&dropped, org, options.force);
+        }
     }
 
     notes.sort_by_key(|note| (note.code, note.line));
     Ok(())
 }
 
-/// Notes each endpoint that the document has dropped, and returns those to remove. `remaining` has
-/// the IDs of all other endpoints.
-fn select_pruned(
-    endpoints: Vec<Arc<Endpoint>>,
-    remaining: &[String],
-    options: &Options,
-    notes: &mut Vec<Note>,
-) -> Vec<Arc<Endpoint>> {
-    let mut pruned = Vec::new();
-    for endpoint in endpoints {
-        let fallback = dropped::find_fallback(&endpoint, remaining);
-        let is_removed = options.prune && fallback.is_none();
+/// The resources that have endpoints, of which the rows name none. They belong to another API.
+fn foreign_resources<'a>(
+    endpoints: &HashMap<&str, &'a Arc<Endpoint>>,
+    rows: &[EndpointRow],
+) -> HashSet<&'a ResourceId> {
+    let mut foreign: HashSet<_> =
+        endpoints.values().copied().filter_map(|it| it.resource.as_ref()).collect();
 
-        notes.push(Note {
-            code: if is_removed { NoteCode::Removed } else { NoteCode::Dropped },
-            line: 0,
-            place: format!("{} {}", endpoint.method, endpoint.template),
-            detail: fallback.map_or_else(String::new, |id| {
-                format!("--prune keeps it, because the grants of `{id}` would apply instead")
-            }),
-        });
-        if is_removed {
-            pruned.push(endpoint);
-        }
+    let named = rows.iter().filter_map(|row| endpoints.get(id_of(row)?.as_str()));
+    for resource in named.filter_map(|endpoint| endpoint.resource.as_ref()) {
+        foreign.remove(resource);
     }
-    pruned
+    foreign
+}
+
+fn id_of(row: &EndpointRow) -> Option<String> {
+    Some(format!("{} {}", row.method, path::template(&row.path).ok()?.canonical))
+}
+
+fn describe_sharing(resource: &ResourceId, syntax: OptionSyntax) -> String {
+    let [prefix, share] = ["resource-prefix", "share-resources"].map(|flag| syntax.name(flag));
+    format!(
+        "resource `{resource}` has only endpoints of another API, and its grants would apply to \
+         this one: give this API its own resources with `{prefix}`, or accept that with `{share}`"
+    )
+}
+
+/// Closes the endpoint of an operation that needs scopes, unless it already has these scopes: an
+/// administrator has then opened it on purpose.
+fn close_if_secured(row: &mut EndpointRow, endpoint: Option<&Endpoint>) {
+    let Some(scopes) = row.scopes.value().filter(|scopes| !scopes.is_empty()) else { return };
+    let routes = endpoint.and_then(|endpoint| endpoint.routes.as_deref());
+
+    if !routes.is_some_and(|routes| routes.open && routes.scopes == *scopes) {
+        row.open.get_or_insert(false);
+    }
 }
 
 /// Keeps an existing endpoint's name and resource, and notes the settings that differ from the row.

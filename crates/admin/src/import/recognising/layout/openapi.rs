@@ -17,4 +17,10 @@ pub struct Options {
     /// Whether to remove the endpoints of this API that the document no longer has.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub prune: bool,
+    /// Whether to remove them even if a broader endpoint would then permit their calls.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub force: bool,
+    /// Whether endpoints may join resources that belong to another API.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub share_resources: bool,
 }

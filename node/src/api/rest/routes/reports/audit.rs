@@ -168,16 +168,24 @@ async fn entry(
     Ok(Json((&entry).into()))
 }
 
+#[derive(Deserialize, JsonSchema)]
+struct UndoQuery {
+    /// Removes endpoints even if a broader endpoint would then permit their calls.
+    #[serde(default)]
+    force: bool,
+}
+
 async fn undo(
     call: Call,
     Org(org): Org,
     Path(path): Path<EntryPath>,
+    Query(UndoQuery { force }): Query<UndoQuery>,
     write: Write,
 ) -> Result<Written<ChangeResult>, Problem> {
     let inverse = async {
         let of = Revision(path.revision);
         let encoded = call.service().org_inverse(call.caller(), org, of).await?;
-        Ok::<_, Problem>(decode_command(&encoded)?)
+        Ok::<_, Problem>(decode_command(&encoded)?.with_force(force))
     };
     Ok(write.submit_with(inverse).await?.result())
 }

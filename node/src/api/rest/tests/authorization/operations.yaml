@@ -1072,7 +1072,7 @@ importCsv:
   body: "code,name\ns1,New\n"
   change: {put_stores: {org: acme, mode: import, rows: [{code: s1, name: New}]}}
 importOpenApi:
-  url: imports/openapi
+  url: imports/openapi?share_resources=true
   body: {openapi: 3.1.0, paths: {/new: {get: {tags: [Customer]}}}}
   change:
     put_endpoints:
