@@ -3,12 +3,13 @@
 
 use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io::Write;
-use std::os::unix::fs::DirBuilderExt;
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
 use crate::fault::Fault;
 
-/// Replaces a file atomically. The new content is durable when this returns.
+/// Replaces a file atomically with one that only its owner can read. The new content is durable when
+/// this returns.
 pub fn write_atomically(path: &Path, bytes: &[u8]) -> Result<(), Fault> {
     let temporary = path.with_extension("tmp");
     let fault = |e| Fault::io(path.display().to_string(), &e);
@@ -18,6 +19,7 @@ pub fn write_atomically(path: &Path, bytes: &[u8]) -> Result<(), Fault> {
         .write(true)
         .create(true)
         .truncate(true)
+        .mode(0o600)
         .open(&temporary)
         .map_err(fault)?;
     file.write_all(bytes).map_err(fault)?;

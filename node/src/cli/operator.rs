@@ -41,9 +41,10 @@ pub struct Options {
     /// Write the token to this new file (mode 0600) instead of printing it
     #[arg(long, value_name = "FILE")]
     token_out: Option<PathBuf>,
-    /// Time until the credential expires, such as 8h [default: no expiry]
-    #[arg(long = "ttl", alias = "lasts", value_name = "DURATION", value_parser = parse_lifetime_ms)]
-    lasts: Option<u64>,
+    /// Time until the credential expires, such as 30m or 7d
+    #[arg(long = "ttl", alias = "lasts", value_name = "DURATION", default_value = "8h")]
+    #[arg(value_parser = parse_lifetime_ms)]
+    lasts: u64,
     #[command(flatten)]
     overrides: Overrides,
 }
@@ -101,7 +102,7 @@ async fn request_token(config: &Config, options: &Options) -> Result<String, Box
     let token = Token::generate();
     let request = OperatorRequest {
         id: options.id.clone(),
-        lasts_ms: options.lasts,
+        lasts_ms: Some(options.lasts),
         token_hash: token.hash(),
         request_id: RequestId(ulid::Ulid::generate().0),
     };

@@ -125,7 +125,7 @@ async fn to_file(
     let mut attempt = 1;
     loop {
         // The backup contains hashes of secrets, so nobody else may read it.
-        let mut file = NewFile::with_mode(path, 0o600)?;
+        let mut file = NewFile::create(path)?;
         let mut request = BackupRequest::default();
         match download(api, &mut request, recipients, file.writer(), path).await {
             Ok(reply) => {

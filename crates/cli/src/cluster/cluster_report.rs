@@ -59,7 +59,7 @@ pub(crate) async fn write(
     path: &Path,
     out: &mut Out<'_>,
 ) -> Result<Exit, CliError> {
-    let mut file = NewFile::with_mode(path, 0o600)?;
+    let mut file = NewFile::create(path)?;
     let nodes = context.api.call(DiagnosticsRequest::new()).await?;
     let written = Written {
         file: path.display().to_string(),

@@ -1,12 +1,15 @@
-//! Files that subcommands and the console write. One that may replace another gets its name when it
-//! is complete: a command that fails leaves what was there.
+//! Files that subcommands and the console write. They hold policy, personal data or secrets, so only
+//! their owner can read them. One that may replace another gets its name when it is complete: a
+//! command that fails leaves what was there.
 
-use std::fs::{self, File, OpenOptions, TryLockError};
+use std::fs::{self, File, OpenOptions, Permissions, TryLockError};
 use std::io::{self, BufWriter, ErrorKind, Write};
-use std::os::unix::fs::{MetadataExt, OpenOptionsExt, fchown};
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt, PermissionsExt, fchown};
 use std::path::{Path, PathBuf};
 
 use crate::exit::CliError;
+
+const OWNER_ONLY: u32 = 0o600;
 
 /// A file on its way.
 pub(crate) struct NewFile {
@@ -17,13 +20,8 @@ pub(crate) struct NewFile {
 }
 
 impl NewFile {
-    /// Begins a file that will take the place of another one, with the permissions of that.
+    /// Begins a file that will take the place of any other one at the path.
     pub(crate) fn create(path: &Path) -> Result<Self, CliError> {
-        Self::with_mode(path, 0o666)
-    }
-
-    /// Like [`create`](Self::create), with these permissions if there is no other file.
-    pub(crate) fn with_mode(path: &Path, mode: u32) -> Result<Self, CliError> {
         // A link goes on pointing to the file.
         let path = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
         let old = match OpenOptions::new().write(true).open(&path) {
@@ -34,7 +32,7 @@ impl NewFile {
         let mut part = path.as_os_str().to_owned();
         part.push(".part");
         let part = PathBuf::from(part);
-        match (old, begin(&part, mode)) {
+        match (old, begin(&part)) {
             (_, Err(error)) if error.kind() == ErrorKind::ResourceBusy => {
                 Err(failed(&path, &error))
             }
@@ -49,9 +47,7 @@ impl NewFile {
             (Some(old), made) => {
                 drop(made.map(|_| fs::remove_file(&part)));
                 if old.metadata().is_ok_and(|old| old.is_file()) {
-                    lock(&old)
-                        .and_then(|()| old.set_len(0))
-                        .map_err(|error| failed(&path, &error))?;
+                    lock(&old).and_then(|()| reset(&old)).map_err(|error| failed(&path, &error))?;
                 }
                 Ok(Self { path, part: None, to: BufWriter::new(old) })
             }
@@ -100,11 +96,11 @@ impl Drop for NewFile {
     }
 }
 
-/// Writes a text to a file that wasn't there, and that only its owner can read.
+/// Writes a text to a file that does not exist yet, and leaves none behind on failure.
 pub(crate) fn private(path: &Path, text: &str) -> io::Result<()> {
-    let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path)?;
-    file.write_all(text.as_bytes())?;
-    file.sync_all()
+    let mut file = OpenOptions::new().write(true).create_new(true).mode(OWNER_ONLY).open(path)?;
+    let written = file.write_all(text.as_bytes()).and_then(|()| file.sync_all());
+    written.inspect_err(|_| drop(fs::remove_file(path)))
 }
 
 /// Like `private`, under the first number after `stem` that no other file has. Returns the name.
@@ -131,15 +127,23 @@ pub(crate) fn exists(path: &Path) -> Result<bool, CliError> {
 }
 
 /// Opens an unfinished file for this command alone, and empties it.
-fn begin(part: &Path, mode: u32) -> io::Result<File> {
-    let file = OpenOptions::new().write(true).create(true).truncate(false).mode(mode).open(part)?;
+fn begin(part: &Path) -> io::Result<File> {
+    let file =
+        OpenOptions::new().write(true).create(true).truncate(false).mode(OWNER_ONLY).open(part)?;
     lock(&file)?;
     if fs::metadata(part).ok().map(|there| there.ino()) != Some(file.metadata()?.ino()) {
         // Another command has finished or removed this file since it was opened.
-        return begin(part, mode);
+        return begin(part);
     }
-    file.set_len(0)?;
+    reset(&file)?;
     Ok(file)
+}
+
+/// Empties a file, and makes it private.
+fn reset(file: &File) -> io::Result<()> {
+    // Some file systems have no modes, and another user's file is theirs to share.
+    drop(file.set_permissions(Permissions::from_mode(OWNER_ONLY)));
+    file.set_len(0)
 }
 
 /// Fails if another command is writing the file.
@@ -153,16 +157,13 @@ fn lock(file: &File) -> io::Result<()> {
     }
 }
 
-/// Gives a new file the owner and the permissions of the old one. False if that can't be done, or
-/// if the old one is no plain file, or is mounted by itself: such a file has to be written to.
+/// Gives a new file the owner of the old one. False if that can't be done, or if the old one is no
+/// plain file, or is mounted by itself: such a file has to be written to.
 fn is_replaceable(old: &File, new: &File) -> bool {
     let (Ok(old), Ok(made)) = (old.metadata(), new.metadata()) else { return false };
     let is_owned = (old.uid(), old.gid()) == (made.uid(), made.gid())
         || fchown(new, Some(old.uid()), Some(old.gid())).is_ok();
-    old.is_file()
-        && old.dev() == made.dev()
-        && is_owned
-        && new.set_permissions(old.permissions()).is_ok()
+    old.is_file() && old.dev() == made.dev() && is_owned
 }
 
 fn failed(path: &Path, error: &io::Error) -> CliError {
@@ -171,16 +172,14 @@ fn failed(path: &Path, error: &io::Error) -> CliError {
 
 #[cfg(test)]
 mod tests {
-    use std::os::unix::fs::PermissionsExt;
-
     use super::*;
 
     #[test]
-    fn a_file_is_replaced_when_the_new_one_is_complete() {
+    fn a_file_is_replaced_by_a_private_one_when_that_is_complete() {
         let directory = tempfile::tempdir().expect("a folder");
         let (path, link) = (directory.path().join("audit.jsonl"), directory.path().join("link"));
         fs::write(&path, "old").expect("written");
-        fs::set_permissions(&path, fs::Permissions::from_mode(0o600)).expect("set");
+        fs::set_permissions(&path, Permissions::from_mode(0o644)).expect("set");
         std::os::unix::fs::symlink(&path, &link).expect("linked");
         let read = || fs::read_to_string(&path).expect("there");
         let mut given_up = NewFile::create(&link).expect("begun");

@@ -4,8 +4,7 @@
 pub(crate) mod actions;
 mod text;
 
-use std::fs::{self, File};
-use std::io::{self, ErrorKind, Write};
+use std::io::{self, ErrorKind};
 use std::path::Path;
 
 use bailiwick_admin::results::matrix::{Matrix, MatrixReader};
@@ -88,7 +87,7 @@ pub(crate) async fn matrix(
     let content = match file {
         Some(path) => {
             let text = if json { safe_json(&json!(matrix)) + "\n" } else { marked(csv()?) };
-            create(path, &text).map_err(|error| write_error(path, &error))?;
+            new_file::private(path, &text).map_err(|error| write_error(path, &error))?;
             Content::Saved {
                 file: path.display().to_string(),
                 rows: matrix.object_rows().count(),
@@ -135,16 +134,6 @@ async fn read(
 /// Adds a byte order mark if needed. Without one, some spreadsheets assume a legacy encoding.
 fn marked(csv: String) -> String {
     if csv.is_ascii() { csv } else { format!("\u{feff}{csv}") }
-}
-
-/// Writes a file that does not exist yet, and leaves none behind on failure.
-fn create(path: &Path, text: &str) -> io::Result<()> {
-    let mut file = File::create_new(path)?;
-    let written = file.write_all(text.as_bytes()).and_then(|()| file.sync_all());
-    if written.is_err() {
-        drop(fs::remove_file(path));
-    }
-    written
 }
 
 fn write_error(path: &Path, error: &io::Error) -> CliError {

@@ -895,6 +895,9 @@ fn an_export_honours_or_refuses_the_extension_of_its_file() {
         let (seen, content) = export(command, name);
         let content = content.unwrap_or_else(|| panic!("{name}: {}", seen.stderr));
         assert!(content.trim_start_matches('\u{feff}').starts_with(start), "{name}: {content}");
+
+        let file = directory.path().join(name).metadata().expect("a file");
+        assert_eq!(std::os::unix::fs::MetadataExt::mode(&file) & 0o077, 0, "{name}");
     }
 
     for (command, name) in [
@@ -902,6 +905,7 @@ fn an_export_honours_or_refuses_the_extension_of_its_file() {
         ("export stores", "stores.csv.gz"),
         ("export org", "org.csv"),
         ("audit export", "audit.pdf"),
+        ("audit export", "audit.json"),
         ("policy matrix actions --out", "limits.xlsx"),
     ] {
         let (seen, content) = export(command, name);

@@ -1,9 +1,10 @@
 //! Buffers the lines of the decision log, and writes them on a dedicated thread. A check never
 //! waits for that thread: a line that does not fit into the buffer is dropped and counted.
 
-use std::fs::{File, OpenOptions};
+use std::fs::{File, OpenOptions, Permissions};
 use std::io::{self, Write};
 use std::num::NonZeroU64;
+use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
@@ -65,7 +66,7 @@ impl Output {
     /// Starts the thread, which ends when the output is dropped.
     pub fn start(target: Target) -> io::Result<Arc<Self>> {
         if let Target::File { path, .. } = &target {
-            open(path)?;
+            hide_from_others(&open(path)?);
         }
         let output = Arc::new(Self::new(target));
         let weak = Arc::downgrade(&output);
@@ -159,8 +160,18 @@ fn run(output: &Weak<Output>) {
 }
 
 fn open(path: &Path) -> io::Result<File> {
-    let file = OpenOptions::new().create(true).append(true).open(path);
+    let file = OpenOptions::new().create(true).append(true).mode(0o600).open(path);
     file.map_err(|error| io::Error::new(error.kind(), format!("`{}`: {error}", path.display())))
+}
+
+/// An existing log keeps the access of its group, which an operator may have given to a log shipper.
+fn hide_from_others(file: &File) {
+    if let Ok(metadata) = file.metadata()
+        && metadata.is_file()
+    {
+        // Another user's file is theirs to share.
+        drop(file.set_permissions(Permissions::from_mode(metadata.permissions().mode() & 0o770)));
+    }
 }
 
 #[cfg(test)]
@@ -201,6 +212,20 @@ mod tests {
 
         let read = |name| std::fs::read_to_string(dir.path().join(name)).unwrap();
         assert_eq!(["log.json.1", "log.json"].map(read), ["3\n4\n", "5\n"]);
+    }
+
+    #[test]
+    fn other_users_can_read_neither_an_existing_log_nor_its_successor() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("log.json");
+        std::fs::write(&path, "full").unwrap();
+        std::fs::set_permissions(&path, Permissions::from_mode(0o644)).unwrap();
+
+        let target = Target::File { path, rotate_bytes: NonZeroU64::new(4), has_space: |_| true };
+        Output::start(target).unwrap().flush();
+
+        let mode = |name| dir.path().join(name).metadata().unwrap().permissions().mode() & 0o777;
+        assert_eq!(["log.json.1", "log.json"].map(mode), [0o640, 0o600]);
     }
 
     #[test]

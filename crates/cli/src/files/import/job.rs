@@ -133,7 +133,7 @@ impl Job {
         fs::create_dir_all(directory).map_err(failed)?;
         let text = serde_json::to_vec_pretty(self).map_err(|error| failed(error.into()))?;
 
-        let mut file = NewFile::with_mode(&path, 0o600)?;
+        let mut file = NewFile::create(&path)?;
         file.write(&text)?;
         file.finish()
     }

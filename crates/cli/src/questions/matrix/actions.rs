@@ -9,11 +9,12 @@ use bailiwick_policy::report::actions::{ActionMatrix, GroupActions};
 use bailiwick_rpc::call::ActionMatrixRequest;
 use serde::Serialize;
 
-use super::{Content, MatrixOutput, create, marked, write_error};
+use super::{Content, MatrixOutput, marked, write_error};
 use crate::context::Context;
 use crate::exit::CliError;
 use crate::output::file_format::{self, CSV};
 use crate::output::limit_table::{self, Line};
+use crate::output::new_file;
 use crate::output::render::{Render, Text};
 
 #[derive(Serialize)]
@@ -49,7 +50,7 @@ pub(crate) async fn save(context: &Context<'_>, path: &Path) -> Result<MatrixOut
     let csv = rows_to_csv(&rows).map_err(|error| CliError::Local(error.to_string()))?;
     let text = marked(String::from_utf8_lossy(&csv).into_owned());
 
-    create(path, &text).map_err(|error| write_error(path, &error))?;
+    new_file::private(path, &text).map_err(|error| write_error(path, &error))?;
     Ok(MatrixOutput { content, remarks: Vec::new() })
 }
 

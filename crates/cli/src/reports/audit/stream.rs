@@ -83,7 +83,7 @@ pub(crate) async fn export(
     file: &Path,
     out: &mut Out<'_>,
 ) -> Result<Exit, CliError> {
-    let is_csv = file_format::extension(file, &["jsonl", "json", "csv"])? == Some("csv");
+    let is_csv = file_format::extension(file, &["jsonl", "csv"])? == Some("csv");
     let query = AuditQuery { text: text.to_owned(), ..query(context, filter, true).await? };
     let object = query.object.clone();
     let mut feed = Feed::new(query, FeedStart::Oldest);
