@@ -361,6 +361,12 @@ async fn a_long_digest_is_split_for_a_chat_and_resumes_where_it_failed() {
     for (format, elements) in [("slack", "/blocks"), ("teams", "/attachments/0/content/body")] {
         let mut webhook = Webhook::start(&["200 X", "500 X"]).await;
         let flags = format!("--state {format} --webhook {} --webhook-format {format}", webhook.url);
+        let refusal = office.run(2, &format!("{NOTIFY} --once {flags}")).stderr;
+        assert!(refusal.contains("pass --org, or --all-orgs"), "{refusal}");
+        office.run(0, &format!("{NOTIFY} --once {flags} --org acme"));
+        office.run(0, &format!("bailiwick --token-file ada audit notify --once {flags}"));
+
+        let flags = format!("{flags} --all-orgs");
         assert_eq!(recipients(&office.run(1, &format!("{NOTIFY} --once {flags}"))).len(), 10);
         assert_eq!(recipients(&office.run(0, &format!("{NOTIFY} --once {flags}"))).len(), 2);
 

@@ -52,6 +52,10 @@ pub struct Notify {
     #[arg(long, value_name = "FORMAT", value_enum, default_value_t, requires = "webhook")]
     #[arg(env = "BAILIWICK_WEBHOOK_FORMAT", hide_env_values = true)]
     pub webhook_format: WebhookFormat,
+    /// Post the notices of every organisation to one Slack or Teams channel, instead of those of
+    /// --org
+    #[arg(long, env = "BAILIWICK_NOTIFY_ALL_ORGS", hide_env_values = true)]
+    pub all_orgs: bool,
     /// File that contains a secret (`whsec_BASE64`) with which to sign the webhook's requests
     #[arg(long, value_name = "FILE", requires = "webhook")]
     #[arg(env = "BAILIWICK_WEBHOOK_SECRET_FILE", hide_env_values = true)]

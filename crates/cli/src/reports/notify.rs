@@ -15,7 +15,7 @@ use std::time::Duration;
 use bailiwick_policy::ids::OrgCode;
 use bailiwick_policy::report::overview::{Notice, Recipient};
 use bailiwick_rpc::api::{AuditFeedRequest, AuditQuery, FeedStart, Receipt, WATCH_WAIT_MS_MAX};
-use bailiwick_rpc::call::NoticesRequest;
+use bailiwick_rpc::call::{NoticesRequest, WhoAmIRequest};
 use serde::Serialize;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -48,6 +48,8 @@ struct Digest {
 struct Notifier<'a> {
     context: &'a Context<'a>,
     ahead_ms: u64,
+    /// Whether one channel may get the notices of several organisations.
+    all_orgs: bool,
     channel: Channel,
     sent: Sent,
     retries: Retries<Addressee>,
@@ -75,6 +77,7 @@ pub(crate) async fn notify(
     let mut notifier = Notifier {
         context,
         ahead_ms: ms(args.warn_before),
+        all_orgs: args.all_orgs,
         pause: args.pause.unwrap_or(channel.default_pause()),
         channel,
         sent: Sent::open(&args.state)?,
@@ -118,6 +121,7 @@ pub(crate) async fn notify(
 impl Notifier<'_> {
     /// Sends every notice that has not been sent, except to addressees who await a retry.
     async fn send_pending(&mut self, out: &mut Out<'_>) -> Result<Round, CliError> {
+        self.check_audience().await?;
         let unsent = self.unsent().await?;
 
         let mut round = Round::Complete;
@@ -133,6 +137,23 @@ impl Notifier<'_> {
             round = Round::Incomplete { pause: Duration::ZERO };
         }
         Ok(round)
+    }
+
+    /// Everyone in a chat channel reads every notice, whichever organisation it is for.
+    async fn check_audience(&self) -> Result<(), CliError> {
+        if !self.channel.is_chat()
+            || self.all_orgs
+            || self.context.explicit_org().is_some()
+            || self.context.api.call(WhoAmIRequest::new()).await?.org.is_some()
+        {
+            return Ok(());
+        }
+
+        Err(CliError::Usage(
+            "this credential reads every organisation, and everyone in a channel sees every \
+             notice: pass --org, or --all-orgs to share one channel"
+                .to_owned(),
+        ))
     }
 
     /// Sends an addressee's notices in as few messages as possible, up to the first failure.

@@ -31,6 +31,10 @@ impl Channel {
         Ok(Self::Webhook(Box::new(Webhook::new(url, args)?)))
     }
 
+    pub fn is_chat(&self) -> bool {
+        matches!(self, Self::Webhook(webhook) if webhook.is_chat())
+    }
+
     pub fn default_pause(&self) -> Duration {
         match self {
             Self::Mail { .. } => MAIL_PAUSE,
@@ -41,10 +45,7 @@ impl Channel {
 
     /// How many notices one message takes.
     pub fn notices_max(&self) -> usize {
-        match self {
-            Self::Webhook(webhook) if webhook.is_chat() => chat::NOTICES_MAX,
-            Self::Mail { .. } | Self::Webhook(_) => usize::MAX,
-        }
+        if self.is_chat() { chat::NOTICES_MAX } else { usize::MAX }
     }
 
     pub async fn send(&self, digest: &Digest) -> Result<(), Undelivered> {
