@@ -10,6 +10,8 @@ routes:
     plugins:
       forward-auth:
         # `forward-auth` makes one attempt, so it asks the listener in `bailiwick.conf`, which retries.
+        # A permit with obligations is denied unless the path lists those that the API enforces, as
+        # in `/authorize/obligations=own_only,places/forwarded`.
         uri: http://127.0.0.1:8482/authorize/forwarded
         request_method: GET
         # Long enough for an attempt on each node.
@@ -22,7 +24,9 @@ routes:
           # By default APISIX sends the decoded path, so `/orders/42%3F/payment` would be checked as
           # `/orders/42`.
           X-Forwarded-Uri: $real_request_uri
-        upstream_headers: [X-Bailiwick-Subject, X-Bailiwick-Obligations, X-Bailiwick-Places, X-Bailiwick-Stale]
+        # A node returns the caller's `Authorization` header, but empties it if it has a Bailiwick
+        # key, so that nobody can take one from the API's log and impersonate the caller.
+        upstream_headers: [Authorization, X-Bailiwick-Subject, X-Bailiwick-Obligations, X-Bailiwick-Places, X-Bailiwick-Stale]
         client_headers: [X-Bailiwick-Reason, WWW-Authenticate, Retry-After]
       proxy-rewrite:
         # Passes the API exactly the URI that was checked, instead of decoding and re-encoding it.

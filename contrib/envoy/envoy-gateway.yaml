@@ -30,6 +30,8 @@ spec:
     name: eg
   extAuth:
     failOpen: false
+    # A permit with obligations is denied unless `contextExtensions` has the entry `obligations`,
+    # with those that every API of the Gateway enforces, such as `own_only,places`.
     # If no node responds, the defaults would be 403 after ten seconds.
     statusOnError: 503
     timeout: 3s

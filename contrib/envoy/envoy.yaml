@@ -49,6 +49,12 @@ static_resources:
               routes:
               - match: { prefix: "/" }
                 route: { cluster: api }
+                # A permit with obligations is denied unless the route lists those that its API
+                # enforces:
+                # typed_per_filter_config:
+                #   envoy.filters.http.ext_authz:
+                #     "@type": type.googleapis.com/envoy.extensions.filters.http.ext_authz.v3.ExtAuthzPerRoute
+                #     check_settings: { context_extensions: { obligations: "own_only,places" } }
           http_filters:
           - name: envoy.filters.http.ext_authz
             typed_config:

@@ -43,6 +43,8 @@ services:
           local node = nodes[(first + attempt) % #nodes + 1]
           local http = require("resty.http").new()
           http:set_timeouts(200, 1000, 1000)
+          -- A permit with obligations is denied unless this path lists those that the API enforces,
+          -- as in `/authorize/obligations=own_only,places/forwarded`.
           local response = http:request_uri("https://" .. node .. "/authorize/forwarded", {
             -- Every node's certificate must contain this name. `localhost` is for the demo cluster.
             ssl_server_name = "localhost",

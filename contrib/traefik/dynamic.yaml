@@ -5,7 +5,11 @@
 http:
   routers:
     api: { entryPoints: [web], rule: PathPrefix(`/`), middlewares: [bailiwick], service: api }
-    bailiwick: { entryPoints: [bailiwick], rule: Path(`/authorize/forwarded`), middlewares: [bailiwick-key, bailiwick-again], service: bailiwick }
+    bailiwick:
+      entryPoints: [bailiwick]
+      rule: PathRegexp(`^/authorize(/obligations=[a-z_,]+)?/forwarded$`)
+      middlewares: [bailiwick-key, bailiwick-again]
+      service: bailiwick
 
   middlewares:
     # Add this middleware to every router that you want to protect.
@@ -37,12 +41,16 @@ http:
       forwardAuth:
         # Do not add `/trust=` to this address. Traefik does not overwrite the subject and
         # certificate headers, so callers must authenticate with a key or token.
+        # A permit with obligations is denied unless the path lists those that the API enforces, as
+        # in `/authorize/obligations=own_only,places/forwarded`.
         address: http://127.0.0.1:8482/authorize/forwarded
         # Keep this false, or callers could choose which path is authorized.
         trustForwardHeader: false
         # The last two are for the decision log.
         authRequestHeaders: [Authorization, X-Request-ID, traceparent]
-        authResponseHeaders: [X-Bailiwick-Subject, X-Bailiwick-Obligations, X-Bailiwick-Places, X-Bailiwick-Stale]
+        # A node returns the caller's `Authorization` header, but empties it if it has a Bailiwick
+        # key, so that nobody can take one from the API's log and impersonate the caller.
+        authResponseHeaders: [Authorization, X-Bailiwick-Subject, X-Bailiwick-Obligations, X-Bailiwick-Places, X-Bailiwick-Stale]
         maxResponseBodySize: 65536
     bailiwick-key:
       headers:

@@ -12,10 +12,10 @@ use std::time::Duration;
 use bailiwick_policy::ids::{Revision, Tick};
 use bailiwick_policy::object::Object;
 use bailiwick_policy::report::fleet::Machine;
-use bailiwick_policy::report::projection::Part;
+use bailiwick_policy::report::projection::{COPY_VERSION, Part};
 use bailiwick_policy::state::State;
 use bailiwick_policy::usage;
-use bailiwick_policy::version::{ClusterVersion, WRITABLE_MIN};
+use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::Denial;
 use bailiwick_rpc::signed::Signed;
 use bailiwick_storage::codec::strict;
@@ -144,11 +144,11 @@ pub struct Packed {
 }
 
 impl Poll {
-    /// Whether the follower is too old to decode every object that a copy can have at this cluster
-    /// version, or after the automatic raise. It refuses such a copy, and misses all later changes.
-    pub fn is_outdated(&self, cluster: ClusterVersion) -> bool {
+    /// Whether the follower is too old to decode every object that a copy can have. It refuses such
+    /// a copy, and misses all later changes.
+    pub fn is_outdated(&self) -> bool {
         // The poll that confirms a deletion states nothing else.
-        !self.has_deleted_copy && self.version < Some(cluster.max(WRITABLE_MIN))
+        !self.has_deleted_copy && self.version < Some(COPY_VERSION)
     }
 
     /// The lease on the follower's disk, if it is known. Only that one outlasts a restart.

@@ -58,7 +58,7 @@ async fn another_org_is_unknown() {
     let (_, revision) = operator
         .change(&credential(
             "gateway-1",
-            CredentialKind::EnforcementPoint { org: code("rival") },
+            CredentialKind::EnforcementPoint { org: code("rival"), place: None },
             &point_token,
         ))
         .await;

@@ -14,10 +14,10 @@ use bailiwick_policy::name::{SEARCH_OR, fold};
 use bailiwick_rpc::api::*;
 use parking_lot::Mutex;
 
-use crate::authzen::response::OBLIGATIONS_UNSUPPORTED;
 use crate::decision_log::Answered;
 use crate::freshness::wall_clock;
 use crate::gateway::PLACES_TOO_MANY;
+use crate::obligations::OBLIGATIONS_UNSUPPORTED;
 
 /// The number of shards, each with its own lock. It exceeds a node's number of check threads.
 const SHARDS: usize = 16;

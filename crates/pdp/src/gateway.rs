@@ -11,17 +11,18 @@ use std::time::Instant;
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::credential::Principal;
 use bailiwick_policy::decide::decide;
-use bailiwick_policy::decide::request::{Reason, Request, Subject};
+use bailiwick_policy::decide::request::{Obligations, Reason, Request, Subject};
 use bailiwick_policy::ids::OrgCode;
 use bailiwick_policy::object::Secret;
 use bailiwick_rpc::api::{At, CheckContext, CheckReply, CheckRequest};
 use bailiwick_rpc::auth_log;
 use bailiwick_rpc::identity::CallerIdentity;
-use bailiwick_rpc::token::Token;
+use bailiwick_rpc::token::{self, Token};
 
 use crate::admission::{ConnectionSlot, Limit, Tenant};
 use crate::authn::{Authenticated, UNKNOWN_TO_FOLLOWER, is_copy, jwt};
 use crate::check::{loggable_path, normalize_action};
+use crate::obligations::{self, OBLIGATIONS_UNSUPPORTED};
 use crate::{Error, Pdp};
 
 /// The subject for a call to an open endpoint whose caller is unknown or may do nothing else.
@@ -49,6 +50,8 @@ pub struct Call<'a> {
     pub authorization: Option<&'a str>,
     /// The caller as the gateway itself identified it, such as `till:north-7/t1`.
     pub subject: Option<&'a str>,
+    /// The obligations that the API enforces, according to the gateway's own configuration.
+    pub enforced: Obligations,
     pub method: &'a str,
     /// The path and query, exactly as the caller sent them.
     pub path: &'a str,
@@ -256,8 +259,9 @@ impl Pdp {
             .inspect_err(|refusal| self.log_refused_caller(&authenticated, call, refusal))?;
 
         let request = check_request(call, subject.as_deref());
-        let reply = self.decide_one(&authenticated, &request, deadline, Some(veto)).await?;
-        Ok(self.answer_gateway(&authenticated, subject, &request, reply))
+        let reply =
+            self.decide_one(&authenticated, &request, deadline, Some(call.enforced)).await?;
+        Ok(self.answer_gateway(&authenticated, subject, call.enforced, reply))
     }
 
     /// Writes a refusal to the decision log if the gateway's caller failed to authenticate.
@@ -273,18 +277,19 @@ impl Pdp {
         &self,
         authenticated: &Authenticated,
         subject: Option<String>,
-        request: &CheckRequest,
+        enforced: Obligations,
         reply: CheckReply,
     ) -> Answer {
         let stale_ms = Some(reply.staleness_ms).filter(|ms| self.reader().is_stale(*ms));
         let age_ms = self.reader().stale_after_ms().map(|_| reply.staleness_ms);
 
-        if let Some(reason) = veto(&reply) {
+        if let Some(reason) = veto(&reply, enforced) {
             // A vetoed call uses no grant, so it has not been counted yet.
             if let Some(org) = authenticated.org() {
                 self.usage().traffic().count(&self.reader().latest().state, org.as_str(), true);
             }
-            let refusal = Refusal::new(Outcome::Deny, reason, explain_veto(request, &reply));
+            let message = explain_veto(reason, subject.as_deref().unwrap_or_default(), &reply);
+            let refusal = Refusal::new(Outcome::Deny, reason, message);
             return Answer { stale_ms, age_ms, ..refusal.into() };
         }
 
@@ -378,7 +383,7 @@ impl Pdp {
         call: &Call<'_>,
         deadline: Instant,
     ) -> Result<Option<String>, Refusal> {
-        let Principal::EnforcementPoint { org } = &authenticated.principal else {
+        let Principal::EnforcementPoint { org, .. } = &authenticated.principal else {
             return own_subject(authenticated).map(Some);
         };
 
@@ -389,8 +394,12 @@ impl Pdp {
 
         // An open endpoint also admits callers with an invalid token, and unknown or suspended
         // subjects. A check would deny those before it looked at the endpoint.
+        let view = self.reader().latest();
         let is_permitted = |caller: &String| {
-            Subject::parse(caller).is_ok_and(|subject| self.is_open(org, call, subject))
+            Subject::parse(caller).is_ok_and(|subject| {
+                authenticated.may_check(&view.state, org.as_str(), subject, None)
+                    && self.is_open(org, call, subject)
+            })
         };
         Ok(caller.ok().filter(is_permitted))
     }
@@ -488,6 +497,12 @@ pub fn bearer_token(authorization: Option<&str>) -> Option<&str> {
     scheme.eq_ignore_ascii_case("bearer").then(|| token.trim())
 }
 
+/// Whether an `Authorization` header has a Bailiwick key. The API must not get that, because anyone
+/// who reads its log could impersonate the caller.
+pub fn has_key(authorization: Option<&str>) -> bool {
+    bearer_token(authorization).is_some_and(|key| key.starts_with(token::PREFIX))
+}
+
 /// The identity of whoever presents a Bailiwick key.
 pub fn key_identity(key: &str) -> Result<CallerIdentity, Refusal> {
     let key = Token::parse(key).map_err(|error| Refusal::credential(error.to_string()))?;
@@ -511,19 +526,28 @@ fn check_request(call: &Call<'_>, subject: Option<&str>) -> CheckRequest {
     }
 }
 
-/// Denies a permit that is limited to some places if the gateway cannot pass those on to the API.
-fn veto(reply: &CheckReply) -> Option<&'static str> {
-    if reply.places.is_empty() {
+/// Denies a permit whose obligations the API does not enforce, or the gateway cannot pass on.
+pub(crate) fn veto(reply: &CheckReply, enforced: Obligations) -> Option<&'static str> {
+    let names = reply.obligations.iter();
+    let required: Obligations = names.filter_map(|name| obligations::named(name)).collect();
+    if required.contains(Obligations::PLACES) && reply.places.is_empty() {
         // The API would take an empty list for a permit everywhere.
-        let is_limited = reply.obligations.iter().any(|obligation| obligation == "places");
-        return is_limited.then_some(Reason::OutOfScope.as_str());
+        return Some(Reason::OutOfScope.as_str());
     }
+
     let bytes: usize = reply.places.iter().map(|place| place.len() + 1).sum();
-    (bytes > PLACES_BYTES_MAX).then_some(PLACES_TOO_MANY)
+    obligations::veto(required, enforced).or((bytes > PLACES_BYTES_MAX).then_some(PLACES_TOO_MANY))
 }
 
-fn explain_veto(request: &CheckRequest, reply: &CheckReply) -> String {
-    let subject = &request.subject;
+fn explain_veto(reason: &str, subject: &str, reply: &CheckReply) -> String {
+    if reason == OBLIGATIONS_UNSUPPORTED {
+        let list = reply.obligations.join(",");
+        return format!(
+            "`{subject}` is allowed to do this only with obligations: once the API enforces them, \
+             declare `obligations={list}` in the gateway's configuration"
+        );
+    }
+
     match reply.places.len() {
         0 => format!("`{subject}` is allowed to do this only in places that contain no stores"),
         places => format!(
@@ -584,7 +608,7 @@ mod tests {
         let replies =
             [reply(0, "mask"), reply(0, "places"), reply(9, "places"), reply(900, "places")];
         assert_eq!(
-            replies.map(|reply| veto(&reply)),
+            replies.map(|reply| veto(&reply, Obligations::all())),
             [None, Some("out_of_scope"), None, Some("places_too_many")]
         );
     }
@@ -600,7 +624,7 @@ mod tests {
         let ann = viewer(CredentialKind::User { org: acme.clone(), user: "ann".parse().unwrap() });
         assert_eq!(subject_in_org(&acme, &ann).ok().as_deref(), Some("user:ann"));
         assert_eq!(subject_in_org(&beta, &ann).unwrap_err().outcome, Outcome::Unauthenticated);
-        let gateway = viewer(CredentialKind::EnforcementPoint { org: acme.clone() });
+        let gateway = viewer(CredentialKind::EnforcementPoint { org: acme.clone(), place: None });
         assert!(subject_in_org(&acme, &gateway).is_err());
         assert!(subject_in_org(&acme, &viewer(CredentialKind::Operator)).is_err());
     }

@@ -18,6 +18,7 @@ pub mod freshness;
 mod gateway;
 pub mod http;
 pub mod metrics;
+mod obligations;
 pub mod stale;
 pub mod task;
 pub mod traffic;

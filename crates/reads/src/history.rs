@@ -139,8 +139,9 @@ fn decision_history(
         return Err(Error::NotFound(format!("`{}` not found", request.subject)));
     }
 
+    let decision = decide(&read.view.index, &selected.request);
     let mut reply = DecisionHistoryReply {
-        current: build_reply(decide(&read.view.index, &selected.request), read, state, &selected),
+        current: build_reply(&viewer, decision, read, state, &selected),
         ..DecisionHistoryReply::default()
     };
 

@@ -115,7 +115,7 @@ fn sample_command(rights: &AdminRights<'_>, ability: Ability) -> Option<Command>
         Ability::CreateCredential => Command::CreateCredential {
             id: id.parse().ok()?,
             label: name,
-            kind: CredentialKind::EnforcementPoint { org },
+            kind: CredentialKind::EnforcementPoint { org, place: None },
             secret: Secret::TokenHash([0; 32]),
         },
         Ability::CreatePlace => {

@@ -21,10 +21,14 @@ use bailiwick_model::issuer::{Issuer, KeySource, PublicKey};
 use bailiwick_model::object::{Object, Secret, User};
 use bailiwick_model::place::Place;
 use bailiwick_model::state::{OrgState, State};
-use bailiwick_model::version::VersionRange;
+use bailiwick_model::version::{ClusterVersion, VersionRange};
 use serde::{Deserialize, Serialize};
 
 pub use self::changes::Changes;
+
+/// The newest cluster version whose data a copy has. `redact` removes what later versions add, so
+/// followers of the preceding release keep working after `cluster upgrade`.
+pub const COPY_VERSION: ClusterVersion = ClusterVersion::V5;
 
 /// Selects the objects for the followers of one organisation.
 pub struct Projector<'a> {
@@ -141,6 +145,8 @@ impl<'a> Projector<'a> {
             self.push(&mut all, Object::User(user.clone()));
         }
         let points = follower.enforcement_points.iter().filter_map(|id| state.credentials.get(id));
+        // A store can have left the zone of a key since the follower accepted it.
+        let points = points.filter(|point| state.may_call_follower(org, point, &follower.place));
         all.extend(points.cloned().map(Object::Credential));
 
         let of_users = users.iter().flat_map(|&user| ambiguous::of_user(org, user));

@@ -526,7 +526,10 @@ impl Writer<'_> {
         match Principal::from(kind) {
             Principal::Platform(role) => format!("a program that can only {}", role.task()),
             Principal::Operator => "a platform operator".to_owned(),
-            Principal::EnforcementPoint { .. } => "a gateway".to_owned(),
+            Principal::EnforcementPoint { place: Place::Org, .. } => "a gateway".to_owned(),
+            Principal::EnforcementPoint { place, .. } => {
+                format!("a gateway{}", self.places(&[place]))
+            }
             Principal::Follower { .. } => "a follower".to_owned(),
             Principal::User { .. }
             | Principal::Application { .. }

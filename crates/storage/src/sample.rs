@@ -100,7 +100,7 @@ pub(crate) fn envelopes() -> Vec<Envelope> {
         with(Command::CreateCredential {
             id: id("pep"),
             label: id("gateway"),
-            kind: CredentialKind::EnforcementPoint { org: id("acme") },
+            kind: CredentialKind::EnforcementPoint { org: id("acme"), place: None },
             secret: Secret::TokenHash([1; 32]),
         }),
         with(Command::Revert { of: Revision(7), changes: audit_row(7).changes }),

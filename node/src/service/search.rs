@@ -37,7 +37,7 @@ async fn page(cx: Context, request: SearchRequest) -> Result<SearchReply, Error>
 /// after the read, which can bring in a change of the right.
 fn ensure_search_right(cx: &Context) -> Result<(), Error> {
     let credential = &cx.viewer().credential;
-    let Principal::EnforcementPoint { org } = &cx.viewer().principal else { return Ok(()) };
+    let Principal::EnforcementPoint { org, .. } = &cx.viewer().principal else { return Ok(()) };
     if cx.latest().state.orgs.get(org).is_some_and(|org| org.attachments.may_search(credential)) {
         return Ok(());
     }

@@ -511,7 +511,7 @@ impl Fixture {
     pub async fn gateway(&self) -> Key {
         self.credential(
             "gateway",
-            CredentialKind::EnforcementPoint { org: "acme".parse().unwrap() },
+            CredentialKind::EnforcementPoint { org: "acme".parse().unwrap(), place: None },
         )
         .await
     }

@@ -56,6 +56,7 @@ fn apisix_asks_the_listener_that_retries_and_tells_callers_what_to_do() {
     let plugin = &apisix[0]["routes"][0]["plugins"]["forward-auth"];
     assert_eq!(plugin["uri"], "http://127.0.0.1:8482/authorize/forwarded");
     assert_eq!(plugin["timeout"], 4_000);
+    assert_eq!(plugin["upstream_headers"][0], "Authorization", "a caller's key is replaced");
     assert_eq!(
         plugin["client_headers"],
         json!(["X-Bailiwick-Reason", "WWW-Authenticate", "Retry-After"])

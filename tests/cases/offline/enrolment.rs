@@ -111,6 +111,12 @@ async fn a_repeated_run_keeps_every_key_and_adds_only_the_missing_shops() {
     let _follower = shop.start("");
     shop.until_reason("kim", 20, PERMIT).await;
 
+    let check = "bailiwick --token-file s1/gateway.token check user:kim refund/issue amount=20";
+    shell.output(&format!("{check} --place store:s1"));
+    shell.expect(3, &format!("{check} --place store:s2"));
+    let place = "operator --org acme credential show shop-s1-gateway --json | jq -r .place";
+    assert_eq!(shell.output(place), "store:s1");
+
     shell.output("cp shops/shop-s3/gateway.token s1");
     let refusal = shell.output(&shop.refund("kim", 20));
     assert!(refusal.contains("--enforcement-point") && !refusal.contains("login"), "{refusal}");

@@ -24,7 +24,7 @@ async fn nginx_keeps_answering_while_the_cluster_is_stopped() {
     let cluster = Cluster::start(settings()).await;
     cluster.reached(seed::retailer(&cluster.node(1).caller, "acme", 3).await).await;
     let shell = Shell::new(&cluster, &settings());
-    let key = shell.output("operator --org acme credential create enforcement-point gate --token-out gate.token >&2
+    let key = shell.output("operator --org acme credential create enforcement-point gate --place s1 --token-out gate.token >&2
         operator --org acme follower create shop --place store:s1 --enforcement-point gate --token-out shop.token >&2
         operator --org acme follower create idle --where 's2' --token-out keys >&2
         test -s keys/idle-s2.token; cat gate.token");

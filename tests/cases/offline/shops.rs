@@ -29,7 +29,7 @@ const ENROL: &str = "
     operator --org acme user-group members add Cashiers kim lee
     operator --org acme rule create till --group Cashiers --allow refund/issue \
         --if 'resource.amount in 0..50'
-    operator --org acme credential create enforcement-point gate --token-out gate.token
+    operator --org acme credential create enforcement-point gate --place s1 --token-out gate.token
     operator --org acme follower create shop --place store:s1 --enforcement-point gate \
         --token-out shop.token";
 

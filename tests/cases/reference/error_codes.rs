@@ -58,7 +58,7 @@ fn gateway_codes_are_listed() {
 
 #[test]
 fn authzen_reasons_are_listed() {
-    let code = source::read("crates/pdp/src/authzen/response.rs");
+    let code = source::read("crates/pdp/src/obligations.rs");
     let constants = code.lines().filter(|line| line.starts_with("pub") && line.contains(" const "));
     let of_api = constants.filter_map(|line| line.split('"').nth(1));
     let of_actions = DecisionReason::OF_ACTIONS.map(DecisionReason::as_str);

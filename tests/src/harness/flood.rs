@@ -82,7 +82,7 @@ pub async fn owner(cluster: &Cluster, org: &str) -> Token {
 
 /// Like [`owner`], for an enforcement point.
 pub async fn tills(cluster: &Cluster, org: &str) -> Token {
-    credential(cluster, CredentialKind::EnforcementPoint { org: code(org) }).await
+    credential(cluster, CredentialKind::EnforcementPoint { org: code(org), place: None }).await
 }
 
 async fn credential(cluster: &Cluster, kind: CredentialKind) -> Token {

@@ -24,6 +24,9 @@ use super::ask::code;
 use super::caller::Caller;
 use super::web::Web;
 
+/// What a [`Gateway`] declares that its API enforces.
+const OBLIGATIONS: &str = "omit_pci,mask,own_only,places,empty";
+
 /// A call that a gateway asks about.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Asked<'a> {
@@ -84,7 +87,7 @@ impl Gateway {
     /// The key of a new enforcement point of an org, and the revision from which nodes know it.
     pub async fn credential(operator: &Caller, org: &str) -> (Token, Revision) {
         let (token, id) = (Token::generate(), format!("{org}-gateway"));
-        let kind = CredentialKind::EnforcementPoint { org: code(org) };
+        let kind = CredentialKind::EnforcementPoint { org: code(org), place: None };
         let (_, revision) = operator
             .change(&Command::CreateCredential {
                 id: code(&id),
@@ -107,7 +110,8 @@ impl Gateway {
         ];
         let headers: Vec<(&str, &str)> =
             headers.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
-        let reply = self.web.send("GET", "/authorize/original/trust=subject", &headers, "").await?;
+        let route = format!("/authorize/obligations={OBLIGATIONS}/original/trust=subject");
+        let reply = self.web.send("GET", &route, &headers, "").await?;
         Ok(Answered::new(reply.status, |name| reply.header(name)))
     }
 
@@ -128,6 +132,7 @@ impl Gateway {
             .subject
             .map(|subject| ("subject".to_owned(), subject.to_owned()))
             .into_iter()
+            .chain([("obligations".to_owned(), OBLIGATIONS.to_owned())])
             .collect();
         self.envoy_about(http, context, Peer::default()).await
     }

@@ -345,6 +345,9 @@ pub struct CredentialRecord {
     pub org: Option<OrgCode>,
     pub user: Option<UserId>,
     pub application: Option<ApplicationId>,
+    /// The place to which an enforcement point is limited.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub place: Option<String>,
     pub revoked: bool,
     #[serde(flatten)]
     pub validity: Validity,
@@ -372,6 +375,7 @@ impl From<&Credential> for CredentialRecord {
             org: credential.kind.org().cloned(),
             user,
             application,
+            place: credential.kind.place().map(ToString::to_string),
             revoked: credential.revoked,
             validity: credential.bounds.into(),
         }

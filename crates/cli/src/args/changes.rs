@@ -10,7 +10,7 @@ use bailiwick_policy::selector::Selector;
 use bailiwick_rpc::api::{MemberRef, Receipt};
 use clap::{Args, Subcommand};
 
-use super::{CatalogueVerb, Listing};
+use super::{CatalogueVerb, Listing, PlaceName};
 use crate::parse::{parse_duration, parse_lifetime, parse_start, parse_switch};
 
 /// Arguments of `store allocate`.
@@ -336,6 +336,10 @@ pub enum CredentialOf {
         /// The arguments common to all kinds of credential.
         #[command(flatten)]
         new: NewCredential,
+        /// Limit it to the subjects and decisions at this place: a code, org, zone:CODE,
+        /// concept:CODE or store:CODE; a follower of a part of the organisation requires one
+        #[arg(long, value_name = "PLACE")]
+        place: Option<PlaceName>,
         /// Allow AuthZEN searches, which list the organisation's subjects, resources and actions
         #[arg(long, value_name = "ON|OFF", value_parser = parse_switch, num_args = 0..=1, require_equals = true, default_missing_value = "on")]
         allow_search: Option<bool>,

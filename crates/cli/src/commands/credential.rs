@@ -99,19 +99,25 @@ async fn create_with_name(
     holder: &CredentialOf,
     name: &CertificateName,
 ) -> Result<Command, CliError> {
-    let version = match context.api.call(VersionsRequest::new()).await {
-        Ok(report) => report.cluster_version(),
-        // The change itself will be rejected, with the usual exit code.
-        Err(error) if error.code() == ApiError::FORBIDDEN => None,
-        Err(error) => return Err(error.into()),
-    };
-    if version == Some(ClusterVersion::V1) {
+    if cluster_version(context).await? == Some(ClusterVersion::V1) {
         let message = "--with-name does not work at cluster version 1: run `bailiwick cluster \
                        upgrade`, or finish upgrading the nodes";
         return Err(CliError::Local(message.to_owned()));
     }
 
     create(context, holder, name.secret(), None).await
+}
+
+/// The cluster version, if the caller may read it.
+pub(super) async fn cluster_version(
+    context: &Context<'_>,
+) -> Result<Option<ClusterVersion>, CliError> {
+    match context.api.call(VersionsRequest::new()).await {
+        Ok(report) => Ok(report.cluster_version()),
+        // The change itself will be rejected, with the usual exit code.
+        Err(error) if error.code() == ApiError::FORBIDDEN => Ok(None),
+        Err(error) => Err(error.into()),
+    }
 }
 
 async fn create(
@@ -126,8 +132,17 @@ async fn create(
             org: context.org().await?,
             user: context.names().user(user).await?,
         },
-        CredentialOf::EnforcementPoint { .. } => {
-            CredentialKind::EnforcementPoint { org: context.org().await? }
+        CredentialOf::EnforcementPoint { place, .. } => {
+            // A leader of the preceding release could not decode the command.
+            if place.is_some()
+                && let Some(version) = cluster_version(context).await?
+                && let Err(rejection) = version.require(ClusterVersion::V6)
+            {
+                return Err(CliError::Local(rejection.message.to_string()));
+            }
+
+            let place = context.names().optional_place(place.as_ref()).await?;
+            CredentialKind::EnforcementPoint { org: context.org().await?, place }
         }
         CredentialOf::Backup(_) => PlatformRole::Backup.kind(),
         CredentialOf::Audit(_) => PlatformRole::Audit.kind(),

@@ -10,15 +10,17 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use bailiwick_policy::command::Command;
-use bailiwick_policy::follower::{self, Follower};
+use bailiwick_policy::follower::{self, Follower, GATEWAY_SUFFIX};
 use bailiwick_policy::ids::{CredentialId, ObjectId, OrgCode, StoreCode};
 use bailiwick_policy::impact::{among, counted};
 use bailiwick_policy::object::CredentialKind;
 use bailiwick_policy::place::Place;
 use bailiwick_policy::report::list::{Item, List};
+use bailiwick_policy::version::ClusterVersion;
 use serde::Serialize;
 
 use self::directories::{Directories, Keys};
+use super::credential::cluster_version;
 use super::followers::{apply, find};
 use crate::args::{Enrol, FollowerFlags};
 use crate::context::{Context, selection};
@@ -77,7 +79,7 @@ pub(crate) async fn prepare(context: &Context<'_>, args: &Enrol) -> Result<Enrol
     for store in missing {
         let follower: CredentialId = build::value("PREFIX", &format!("{}-{store}", args.prefix))?;
         let enforcement_point: CredentialId =
-            build::value("PREFIX", &format!("{follower}-gateway"))?;
+            build::value("PREFIX", &format!("{follower}{GATEWAY_SUFFIX}"))?;
         if let Some(id) = used_ids.get(&follower).or(used_ids.get(&enforcement_point)) {
             plan.warnings.push(format!(
                 "skipped `store:{store}`, because `{id}` is revoked or in use: enrol it with \
@@ -101,8 +103,10 @@ pub(crate) async fn prepare(context: &Context<'_>, args: &Enrol) -> Result<Enrol
         ));
     }
 
+    // An older cluster cannot store a key's place, and derives it from the follower.
+    let stores_places = cluster_version(context).await? >= Some(ClusterVersion::V6);
     for batch in shops.chunks(SHOPS_PER_BATCH) {
-        plan.commands.push(registration(&org, batch, &args.settings)?);
+        plan.commands.push(registration(&org, batch, &args.settings, stores_places)?);
     }
     Ok(Enrolment { plan, shops, directories, already_enrolled: enrolled.len() })
 }
@@ -192,18 +196,24 @@ async fn credential_ids(
 }
 
 /// One atomic change, so that no follower exists without its enforcement point.
-fn registration(org: &OrgCode, shops: &[Shop], flags: &FollowerFlags) -> Result<Command, CliError> {
+fn registration(
+    org: &OrgCode,
+    shops: &[Shop],
+    flags: &FollowerFlags,
+    stores_places: bool,
+) -> Result<Command, CliError> {
     let mut followers = Vec::new();
     let mut enforcement_points = Vec::new();
     for shop in shops {
         let mut settings = apply(flags, Follower::new(Place::Store(shop.store.clone())))?;
         settings.enforcement_points.insert(shop.enforcement_point.clone());
+        let place = stores_places.then(|| settings.place.clone());
 
         followers.push((shop.follower.clone(), secret::hash(&shop.keys.follower), settings));
         enforcement_points.push(Command::CreateCredential {
             id: shop.enforcement_point.clone(),
             label: build::value("PREFIX", shop.enforcement_point.as_str())?,
-            kind: CredentialKind::EnforcementPoint { org: org.clone() },
+            kind: CredentialKind::EnforcementPoint { org: org.clone(), place },
             secret: secret::hash(&shop.keys.gateway),
         });
     }

@@ -78,8 +78,11 @@ pub fn to_words(command: &Command) -> Option<Vec<String>> {
                 CredentialKind::Operator => {
                     say(&["credential", "create", "operator", id, "--label", label])
                 }
-                CredentialKind::EnforcementPoint { .. } => {
-                    say(&["credential", "create", "enforcement-point", id, "--label", label])
+                CredentialKind::EnforcementPoint { place, .. } => {
+                    say(&["credential", "create", "enforcement-point", id, "--label", label]);
+                    if let Some(place) = place {
+                        say(&["--place", &place.to_string()]);
+                    }
                 }
                 CredentialKind::User { user, .. } => say(&[
                     "credential",

@@ -153,6 +153,7 @@ pub(crate) fn columns(first: &Item) -> &'static [&'static str] {
             "org",
             "user",
             "application",
+            "place",
             "until",
             "revoked",
             "allow_search",

@@ -14,6 +14,7 @@ pub mod authorize;
 pub mod delegation;
 pub mod directories;
 pub mod former_staff;
+mod gateway_place;
 mod group_sets;
 pub mod out_of_reach;
 pub mod place_view;

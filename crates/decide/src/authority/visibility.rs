@@ -82,7 +82,7 @@ impl Viewer {
     }
 
     /// Returns whether the viewer may ask for decisions about a subject of an org, and for their
-    /// explanations. An enforcement point may ask about any subject of its org, an application
+    /// explanations. An enforcement point may ask about the subjects at its place, an application
     /// about itself, and a user about themselves and the users they see (UM-2). If the request
     /// names a place, a user must know it too.
     pub fn may_check(
@@ -97,7 +97,11 @@ impl Viewer {
         }
 
         match &self.principal {
-            Principal::Operator | Principal::EnforcementPoint { .. } => true,
+            Principal::Operator => true,
+            Principal::EnforcementPoint { .. } => {
+                self.is_local_subject(state, subject)
+                    && place.is_none_or(|place| self.is_local_place(state, place))
+            }
             Principal::Application { application, .. }
             | Principal::Directory { id: application, .. } => {
                 matches!(subject, Subject::Application(id) if id == application.as_str())
@@ -116,7 +120,8 @@ impl Viewer {
     /// Returns whether an answer may depend on whether a place exists and is open. For a user, it
     /// may if they act there or see it (UM-2).
     pub fn knows_place(&self, state: &State, place: &str) -> bool {
-        self.admin_rights(state).is_none_or(|rights| user_knows_place(&rights, place))
+        self.is_local_place(state, place)
+            && self.admin_rights(state).is_none_or(|rights| user_knows_place(&rights, place))
     }
 
     /// Returns the viewer with which to read an older state, because present rights also decide
@@ -261,7 +266,7 @@ fn user_knows_place(rights: &AdminRights<'_>, place: &str) -> bool {
 fn is_active(state: &State, principal: &Principal) -> bool {
     match principal {
         Principal::Operator => true,
-        Principal::EnforcementPoint { org } | Principal::Follower { org } => {
+        Principal::EnforcementPoint { org, .. } | Principal::Follower { org } => {
             state.orgs.contains_key(org)
         }
         // Version 1 does not reserve the code, and an organisation's keys must not become roles.

@@ -9,7 +9,7 @@ use crate::command::Command;
 use crate::credential::{PlatformRole, Principal};
 use crate::ids::{OrgCode, Tick};
 use crate::object::{Credential, CredentialKind, Delta, Meta, Object};
-use crate::place::Bounds;
+use crate::place::{Bounds, Place};
 use crate::state::State;
 
 /// The reserved organisation code under which platform roles are stored.
@@ -33,7 +33,7 @@ impl CredentialKind {
             Self::Operator => None,
             Self::Application { .. } if platform_role(self).is_some() => None,
             Self::User { org, .. }
-            | Self::EnforcementPoint { org }
+            | Self::EnforcementPoint { org, .. }
             | Self::Application { org, .. }
             | Self::Invitation { org, .. } => Some(org),
         }
@@ -46,7 +46,9 @@ impl From<&CredentialKind> for Principal {
         match kind.clone() {
             CredentialKind::Operator => Self::Operator,
             CredentialKind::User { org, user } => Self::User { org, user },
-            CredentialKind::EnforcementPoint { org } => Self::EnforcementPoint { org },
+            CredentialKind::EnforcementPoint { org, place } => {
+                Self::EnforcementPoint { org, place: place.unwrap_or(Place::Org) }
+            }
             CredentialKind::Application { org, application } => {
                 platform_role(kind).map_or(Self::Application { org, application }, Self::Platform)
             }
@@ -64,9 +66,15 @@ impl State {
             self.orgs.get(org).is_some_and(|it| it.attachments.directory(org, id).is_some())
         };
         match &credential.kind {
-            CredentialKind::EnforcementPoint { org } if self.follower_of(credential).is_some() => {
+            CredentialKind::EnforcementPoint { org, .. }
+                if self.follower_of(credential).is_some() =>
+            {
                 Principal::Follower { org: org.clone() }
             }
+            CredentialKind::EnforcementPoint { org, .. } => Principal::EnforcementPoint {
+                org: org.clone(),
+                place: self.gateway_place(credential).cloned().unwrap_or(Place::Org),
+            },
             CredentialKind::Application { org, application } if is_directory(org, application) => {
                 Principal::Directory { org: org.clone(), id: application.clone() }
             }
@@ -170,7 +178,7 @@ mod tests {
         for command in [
             create(CredentialKind::Operator),
             create(PlatformRole::Audit.kind()),
-            create(CredentialKind::EnforcementPoint { org: constant("acme") }),
+            create(CredentialKind::EnforcementPoint { org: constant("acme"), place: None }),
             Command::RedeemInvitation { id: id(), label: label(), secret: secret.clone() },
         ] {
             assert_eq!(unwrap_expiry(&command), None);

@@ -4,6 +4,7 @@ mod certificate_name;
 
 pub use crate::codec::PLATFORM_ORG;
 use crate::ids::{ApplicationId, OrgCode, UserId};
+use crate::place::Place;
 pub use certificate_name::{CertificateName, InvalidCertificateName};
 
 /// Who holds a credential.
@@ -15,9 +16,10 @@ pub enum Principal {
         org: OrgCode,
         user: UserId,
     },
-    /// A gateway or a service that can check any subject of its organisation, and list nothing.
+    /// A gateway or a service that can check the subjects at its place, and list nothing.
     EnforcementPoint {
         org: OrgCode,
+        place: Place,
     },
     Application {
         org: OrgCode,
@@ -46,7 +48,7 @@ impl Principal {
         match self {
             Self::Operator | Self::Platform(_) => None,
             Self::User { org, .. }
-            | Self::EnforcementPoint { org }
+            | Self::EnforcementPoint { org, .. }
             | Self::Follower { org }
             | Self::Application { org, .. }
             | Self::Directory { org, .. }

@@ -16,6 +16,9 @@ use crate::state::{OrgState, State};
 
 const OFFLINE_SECONDS_DEFAULT: u64 = 72 * 60 * 60;
 
+/// What an enrolment appends to a follower's ID to name its enforcement point.
+pub const GATEWAY_SUFFIX: &str = "-gateway";
+
 /// The settings of a follower, which are attached to its credential. The JSON form is stored.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -117,7 +120,7 @@ pub fn add_keys(
 
 fn create_key(org: &OrgCode, id: CredentialId, secret: Secret) -> Command {
     let label: Name = "follower".parse().expect("this is a valid name");
-    let kind = CredentialKind::EnforcementPoint { org: org.clone() };
+    let kind = CredentialKind::EnforcementPoint { org: org.clone(), place: None };
     Command::CreateCredential { id, label, kind, secret }
 }
 
@@ -129,6 +132,26 @@ impl State {
             Some(record) => self.credentials.get(&record.follower).map(|it| &**it),
             None => attachments.followers().contains_key(&key.id).then_some(key),
         }
+    }
+
+    /// The place to which an enforcement point is limited, if it has one.
+    pub fn gateway_place<'a>(&'a self, key: &'a Credential) -> Option<&'a Place> {
+        let CredentialKind::EnforcementPoint { org, place } = &key.kind else { return None };
+        place.as_ref().or_else(|| Some(&self.enrolled_with(org, key)?.place))
+    }
+
+    /// The follower that was enrolled together with a key. Below cluster version 6 an enrolment
+    /// stores no place, so the key's ID and time of creation are all that tie the two together.
+    fn enrolled_with(&self, org: &OrgCode, key: &Credential) -> Option<&Follower> {
+        let id = key.id.as_str().strip_suffix(GATEWAY_SUFFIX)?;
+        let follower = self.orgs.get(org)?.attachments.followers().get(id)?;
+        (self.credentials.get(id)?.meta.created_at == key.meta.created_at).then_some(follower)
+    }
+
+    /// Whether a follower at a place may accept an enforcement point. A copy has no limits of
+    /// keys, so the key must be allowed to ask about all of it.
+    pub fn may_call_follower(&self, org: &OrgState, key: &Credential, place: &Place) -> bool {
+        self.gateway_place(key).is_none_or(|own| own.covers(org, place))
     }
 
     /// Whether a credential is a follower's key that was retired, or has ended with its follower.

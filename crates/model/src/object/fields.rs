@@ -98,8 +98,8 @@ enums! {
     people::Audience { Employee, Customer }
     place::Place { Org, Zone(_), Concept(_), Store(_) }
     place::PlaceLevel { Org, Zone, Concept, Store }
-    object::CredentialKind { Operator, User { org, user }, EnforcementPoint { org }, Application {
-        org, application }, Invitation { org, user } }
+    object::CredentialKind { Operator, User { org, user }, EnforcementPoint { org, place },
+        Application { org, application }, Invitation { org, user } }
     object::Secret { TokenHash(_), CertificateFingerprint(_) }
     people::ApplicationType { Application, Extension }
     issuer::KeySource { Url(_), Fixed(_) }

@@ -13,7 +13,7 @@ use crate::ids::*;
 use crate::name::{Name, abbreviate};
 pub use crate::people::*;
 use crate::permission::Permission;
-use crate::place::Bounds;
+use crate::place::{Bounds, Place};
 pub use crate::platform::Platform;
 pub use crate::proposal::Proposal;
 
@@ -369,9 +369,13 @@ pub enum CredentialKind {
     Operator,
     /// A user of an org.
     User { org: OrgCode, user: UserId },
-    /// An enforcement point of an org, such as a gateway. It may check any subject of the org, and
-    /// list nothing.
-    EnforcementPoint { org: OrgCode },
+    /// An enforcement point of an org, such as a gateway. It may check the subjects at its place,
+    /// and list nothing. Use `State::gateway_place`, which also knows the place of older keys.
+    EnforcementPoint {
+        org: OrgCode,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        place: Option<Place>,
+    },
     /// An application of an org. The credential is the application's key.
     Application { org: OrgCode, application: ApplicationId },
     /// A one-time code for a user. It can only be exchanged for a credential of that user.
@@ -379,12 +383,17 @@ pub enum CredentialKind {
 }
 
 impl CredentialKind {
+    /// The place that is stored for an enforcement point.
+    pub fn place(&self) -> Option<&Place> {
+        if let Self::EnforcementPoint { place, .. } = self { place.as_ref() } else { None }
+    }
+
     /// Returns who holds such a credential: a user, an application, the org for its enforcement
     /// points, the cluster for its operators. An invitation belongs to its user.
     pub fn holder(&self) -> ObjectId {
         match self {
             Self::Operator => ObjectId::Cluster,
-            Self::EnforcementPoint { org } => ObjectId::Org(org.clone()),
+            Self::EnforcementPoint { org, .. } => ObjectId::Org(org.clone()),
             Self::Application { org, application } => {
                 ObjectId::Application(org.clone(), application.clone())
             }

@@ -18,7 +18,7 @@ fn admission(quotas: Quotas) -> Admission {
 }
 
 fn viewer(org: &str, credential: &str) -> Viewer {
-    let kind = CredentialKind::EnforcementPoint { org: org.parse().unwrap() };
+    let kind = CredentialKind::EnforcementPoint { org: org.parse().unwrap(), place: None };
     Viewer {
         credential: credential.parse().unwrap(),
         label: credential.into(),

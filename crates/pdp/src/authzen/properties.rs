@@ -8,6 +8,7 @@ use std::sync::Arc;
 use bailiwick_policy::condition::{
     Properties, PropertyMap, Value, is_object, nested_properties, read_scalar,
 };
+use bailiwick_policy::decide::request::Obligations;
 use serde::de::{Error, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_json::value::RawValue;
@@ -27,7 +28,7 @@ const SUPPORTED_OBLIGATIONS: &str = "supported_obligations";
 /// The `context` of a request.
 #[derive(Default)]
 pub(super) struct ContextFields {
-    pub accepts_obligations: bool,
+    pub enforced: Obligations,
     pub properties: PropertyMap,
 }
 
@@ -161,8 +162,10 @@ impl<'de> Visitor<'de> for ContextVisitor {
 
         let map = members.into_values();
         let mut types = types.iter().flatten().flat_map(|types| &types.0);
+        // All obligations have one type, so a caller declares all of them or none.
+        let is_declared = types.any(|kind| &**kind == OBLIGATION_TYPE);
         Ok(ContextFields {
-            accepts_obligations: types.any(|kind| &**kind == OBLIGATION_TYPE),
+            enforced: if is_declared { Obligations::all() } else { Obligations::empty() },
             properties: PropertyMap((!map.is_empty()).then(|| Arc::new(map))),
         })
     }

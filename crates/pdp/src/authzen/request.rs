@@ -1,6 +1,7 @@
 //! Parses the bodies of requests. A field whose value is `null` counts as absent.
 
 use bailiwick_policy::condition::{Properties, PropertyMap};
+use bailiwick_policy::decide::request::Obligations;
 use serde::Deserialize;
 
 use super::json::{Array, Object, Text, decode};
@@ -15,8 +16,8 @@ pub(crate) struct Evaluation {
     pub action: Text,
     pub resource: Entity,
     pub properties: Properties,
-    /// Whether the caller has declared that it enforces obligations.
-    pub accepts_obligations: bool,
+    /// The obligations that the caller has declared that it enforces.
+    pub enforced: Obligations,
 }
 
 /// A subject or a resource.
@@ -100,7 +101,7 @@ pub(super) enum Criteria {
 pub(super) struct Search {
     pub criteria: Criteria,
     pub properties: Properties,
-    pub accepts_obligations: bool,
+    pub enforced: Obligations,
     pub page: PageRequest,
 }
 
@@ -199,7 +200,7 @@ impl Search {
                 action: action.map(|action| action.properties.clone()).unwrap_or_default(),
                 context: context.properties,
             },
-            accepts_obligations: context.accepts_obligations,
+            enforced: context.enforced,
             page: PageRequest::parse(page.token.as_deref(), page.limit)?,
         })
     }
@@ -303,7 +304,7 @@ impl Fields {
                 action: action.properties.clone(),
                 context: context.map(|context| context.properties.clone()).unwrap_or_default(),
             },
-            accepts_obligations: context.is_some_and(|context| context.accepts_obligations),
+            enforced: context.map(|context| context.enforced).unwrap_or_default(),
         })
     }
 

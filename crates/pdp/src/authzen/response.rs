@@ -5,14 +5,10 @@ use bailiwick_policy::decide::request::{Decision, Obligations, Reason, Verdict};
 use bailiwick_policy::decide::selection::Selected;
 use bailiwick_policy::ids::Revision;
 use bailiwick_policy::place::Place;
-use bailiwick_policy::state::State;
 use serde::Serialize;
 
 use super::OBLIGATION_TYPE;
 use super::request::MissingField;
-
-/// The reason for denying a permit with obligations to a caller that would ignore them.
-pub(crate) const OBLIGATIONS_UNSUPPORTED: &str = "obligations_unsupported";
 
 /// The result of a request for evaluations.
 pub(crate) struct EvaluationsReply {
@@ -70,7 +66,7 @@ impl Answer {
         decision: Decision,
         selected: &Selected<'_>,
         detail: Option<String>,
-        state: &State,
+        places: &[Place],
     ) -> Self {
         Self {
             decision: decision.verdict() == Verdict::Permit,
@@ -78,10 +74,7 @@ impl Answer {
                 reason: Some(selected.reason(decision).as_str()),
                 detail,
                 would_deny: decision.would_deny.map(Reason::as_str),
-                obligations: Obligation::list(
-                    decision.obligations,
-                    &selected.places(state, decision),
-                ),
+                obligations: Obligation::list(decision.obligations, places),
                 error: None,
             },
         }

@@ -25,7 +25,7 @@ use super::request::{Criteria, Entity, Search, SearchKind};
 use super::response::Obligation;
 use super::{Selection, subjects};
 use crate::Error;
-use crate::check::PLACES_MAX;
+use crate::check::{PLACES_MAX, hidden_decision};
 use crate::consistency::ReadView;
 use crate::usage::UsageRecorder;
 
@@ -49,7 +49,7 @@ pub struct SearchReply {
     /// Whether a filter omits clauses, because the caller does not support operands.
     #[serde(rename = "incomplete", skip_serializing_if = "std::ops::Not::not")]
     is_incomplete: bool,
-    /// The place of a follower, outside which nothing is listed.
+    /// The place of a follower or of a limited key, outside which nothing is listed.
     #[serde(skip_serializing_if = "Option::is_none")]
     limited_to: Option<String>,
     #[serde(skip)]
@@ -202,6 +202,7 @@ impl SearchRequest {
         }
         let revision = read.view.revision;
         let next = has_more.then_some(PageToken { revision, limit: page.limit, digest, after });
+        let copied = stored.extent.as_ref().map(|extent| &extent.place);
         Ok(SearchReply {
             page: PageFields {
                 next_token: next.map(|token| token.to_string()).unwrap_or_default(),
@@ -209,7 +210,7 @@ impl SearchRequest {
             },
             found,
             is_incomplete,
-            limited_to: stored.extent.as_ref().map(|it| it.place.to_string()),
+            limited_to: copied.or(viewer.limited_to()).map(ToString::to_string),
             revision,
             staleness_ms: read.staleness_ms(),
         })
@@ -234,7 +235,7 @@ impl SearchRequest {
     /// Identifies a search. It leaves out the context, in which callers send timestamps and trace
     /// IDs. It includes the incarnation, because revisions repeat after a restore.
     fn digest(&self, state: &State, org: &OrgCode) -> String {
-        let Search { criteria, properties, accepts_obligations, page: _ } = &self.search;
+        let Search { criteria, properties, enforced, page: _ } = &self.search;
         let criteria: &[&str] = match criteria {
             Criteria::Filter { subject, action, resource, supports_operands, .. } => {
                 let name = if *supports_operands { "filter with operands" } else { "filter" };
@@ -252,7 +253,7 @@ impl SearchRequest {
         };
         let cluster = state.cluster.as_ref().map(|cluster| (&*cluster.id, cluster.incarnation));
         let properties = json!({ "resource": properties.resource, "action": properties.action });
-        let text = json!([cluster, org, criteria, properties, accepts_obligations]).to_string();
+        let text = json!([cluster, org, criteria, properties, !enforced.is_empty()]).to_string();
         let mut hex = hex::encode(digest(&SHA256, text.as_bytes()));
         hex.truncate(DIGEST_CHARS);
         hex
@@ -379,15 +380,11 @@ impl Scan<'_> {
         let selected = target.check(&view.index, self.org, subject);
         let decision = selected.decide(&view.index);
         let is_permitted = decision.verdict() == Verdict::Permit
-            && (self.search.accepts_obligations || decision.obligations.is_empty())
-            && self.viewer.may_check(
-                &view.state,
-                self.org,
-                subject,
-                selected.request.context.place,
-            );
+            && self.search.enforced.contains(decision.obligations)
+            && hidden_decision(self.viewer, view, &selected).is_none();
         is_permitted.then(|| {
-            Obligation::list(decision.obligations, &selected.places(&view.state, decision))
+            let places = self.viewer.narrow(&view.state, selected.places(&view.state, decision));
+            Obligation::list(decision.obligations, &places)
         })
     }
 
@@ -415,10 +412,10 @@ impl Scan<'_> {
         let mut clauses =
             filter::clauses_noting(view, self.org, subject, &target, self.now, &on_use);
         clauses.retain_mut(|clause| {
+            clause.places = self.viewer.narrow(&view.state, std::mem::take(&mut clause.places));
             clause.places.retain(|place| may_check(place.to_string()));
             clause.except_stores.retain(|store| may_check(format!("store:{store}")));
-            !clause.places.is_empty()
-                && (self.search.accepts_obligations || clause.obligations.is_empty())
+            !clause.places.is_empty() && self.search.enforced.contains(clause.obligations)
         });
         Some(clauses)
     }

@@ -23,7 +23,8 @@ use bailiwick_rpc::identity::CallerIdentity;
 
 use super::record::hidden_reason;
 use super::{
-    Parsed, authorize_check, build_reply, context_size, normalize_action, receipt_size, resolve_org,
+    Parsed, authorize_explanation, build_reply, context_size, normalize_action, receipt_size,
+    resolve_org,
 };
 use crate::admission::{QUEUE_WAIT_MAX, Tenant, Work};
 use crate::authn::Authenticated;
@@ -45,7 +46,7 @@ impl Pdp {
         let authenticated = self.authenticate(caller)?;
         let tenant = Tenant::from_viewer(&authenticated);
         let memory = self.admission().admit_request(tenant, assumed_size(&request))?;
-        authorize_check(&authenticated)?;
+        authorize_explanation(&authenticated)?;
         let permit = memory.and(self.acquire(tenant, Work::Query, QUEUE_WAIT_MAX).await?);
         permit.run(self.clone().assume_admitted(authenticated, request, deadline)).await
     }
@@ -90,7 +91,7 @@ pub fn test_at(
     read: &ReadView,
     now: Tick,
 ) -> Result<TestChecksReply, Error> {
-    authorize_check(viewer)?;
+    authorize_explanation(viewer)?;
     let mut reply = decide_all(viewer, &request.assumed, &request.times, read, now)?;
     // No test reads the places, and they could exceed the size of a message.
     for answer in &mut reply.assumed.answers {
@@ -208,12 +209,12 @@ impl Assumed<'_> {
 
         // The caller's own rights are those of the present.
         if let Some(reason) = hidden_reason(self.viewer, self.state, &check) {
-            let reply = build_reply(reason.into(), self.read, state, &selected);
+            let reply = build_reply(self.viewer, reason.into(), self.read, state, &selected);
             return (AssumedAnswer { reply, is_resource_unknown: false }, TestFindings::default());
         }
 
         let decision = evaluate::decide(state, &check);
-        let reply = build_reply(decision, self.read, state, &selected);
+        let reply = build_reply(self.viewer, decision, self.read, state, &selected);
         let is_resource_unknown = selected.reason(decision) == Reason::ScopeMissing.into()
             && !target.has_rules()
             && self.owner.is_some_and(|owner| is_resource_unknown(state, &check, owner));

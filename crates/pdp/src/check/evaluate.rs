@@ -11,19 +11,17 @@ use bailiwick_policy::decide::request::{Decision, Reason, Verdict};
 use bailiwick_policy::decide::selection::{Selected, Target};
 use bailiwick_policy::ids::OrgCode;
 
-use super::record::{Purpose, Resource, hidden_reason};
+use super::record::{Purpose, Resource, hidden_decision};
 use super::{PLACES_MAX, cooperate, is_historical, loggable_path, resolve_org};
 use crate::admission::Tenant;
 use crate::authn::Authenticated;
 use crate::authzen::mapping::{Mapped, ResourceType};
 use crate::authzen::request::{Entity, Evaluation, Evaluations};
-use crate::authzen::response::{
-    Answer, EvaluationsBody, EvaluationsReply, OBLIGATIONS_UNSUPPORTED,
-};
+use crate::authzen::response::{Answer, EvaluationsBody, EvaluationsReply};
 use crate::authzen::{Selection, subjects};
 use crate::consistency::{ReadError, ReadView};
 use crate::decision_log::Asked;
-use crate::{Error, Pdp};
+use crate::{Error, Pdp, obligations};
 
 /// A denial that does not come from the index, and must not be recorded as the use of a grant.
 #[derive(Clone, Copy)]
@@ -137,8 +135,7 @@ impl Pdp {
         read: &ReadView,
         has_detail: bool,
     ) -> Answer {
-        let Evaluation { subject, action, resource, properties, accepts_obligations: _ } =
-            evaluation;
+        let Evaluation { subject, action, resource, properties, enforced: _ } = evaluation;
         let view = &*read.view;
         let state = &read.view.state;
 
@@ -173,14 +170,15 @@ impl Pdp {
 
         // A refusal would reveal that a hidden subject exists, so `Pdp::decide` answers for those.
         if let Some(refusal) = self.find_refusal(evaluation, &mapped, &selected, view)
-            && hidden_reason(viewer, state, &selected.request).is_none()
+            && hidden_decision(viewer, view, &selected).is_none()
         {
             return self.deny_refused(refusal, org, &selected, resource, purpose, read);
         }
 
         let decision = self.decide(viewer, &selected, resource, purpose, read);
         let detail = has_detail.then(|| selected.detail(decision)).flatten();
-        Answer::new(decision, &selected, detail, state)
+        let places = viewer.narrow(state, selected.places(state, decision));
+        Answer::new(decision, &selected, detail, &places)
     }
 
     /// Finds a reason to deny an evaluation that the index may permit. Records nothing.
@@ -205,12 +203,8 @@ impl Pdp {
             return Some(Refusal { decision, vetoed });
         }
 
-        // A caller that ignores obligations would take a limited permit for a full one.
-        if evaluation.accepts_obligations || decision.obligations.is_empty() {
-            None
-        } else {
-            Some(Refusal { decision, vetoed: Some(OBLIGATIONS_UNSUPPORTED) })
-        }
+        let reason = obligations::veto(decision.obligations, evaluation.enforced)?;
+        Some(Refusal { decision, vetoed: Some(reason) })
     }
 
     /// Denies an evaluation because of a refusal, and records the denial.

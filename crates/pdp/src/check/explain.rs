@@ -20,7 +20,7 @@ use bailiwick_rpc::identity::CallerIdentity;
 
 use super::record::hidden_reason;
 use super::{
-    Parsed, authorize_check, build_reply, is_historical, normalize_action, parse_request,
+    Parsed, authorize_explanation, build_reply, is_historical, normalize_action, parse_request,
     request_size,
 };
 use crate::admission::{QUEUE_WAIT_MAX, Tenant, Work};
@@ -39,7 +39,7 @@ impl Pdp {
         let authenticated = self.authenticate(caller)?;
         let tenant = Tenant::from_viewer(&authenticated);
         let memory = self.admission().admit_request(tenant, request_size(&request))?;
-        authorize_check(&authenticated)?;
+        authorize_explanation(&authenticated)?;
         let permit = memory.and(self.acquire(tenant, Work::Query, QUEUE_WAIT_MAX).await?);
         permit.run(self.clone().explain_admitted(authenticated, request, deadline)).await
     }
@@ -98,14 +98,14 @@ pub fn explain_at(
     let selected = target.select(parsed.org, parsed.subject, decide);
     if let Some(reason) = hidden_reason(viewer, present, &selected.request) {
         count(reason.into());
-        let reply = build_reply(reason.into(), read, state, &selected);
+        let reply = build_reply(viewer, reason.into(), read, state, &selected);
         return Ok(ExplainReply { reply, explanation: None });
     }
     let decision = decide(&selected.request);
     if hypothetical.is_none() {
         count(selected.reason(decision));
     }
-    let reply = build_reply(decision, read, state, &selected);
+    let reply = build_reply(viewer, decision, read, state, &selected);
 
     let as_seen = RuleView::of(viewer, present).filter(|_| target.has_rules()).and_then(|rules| {
         explain_without_hidden_rules(&rules.definitions(state), &parsed, decision, now)

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::credential::Principal;
-use bailiwick_policy::decide::request::{Context, Decision, Reason, Subject};
+use bailiwick_policy::decide::request::{Context, Decision, Obligations, Reason, Subject};
 use bailiwick_policy::decide::selection::{Asked, Selected, Target};
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::state::{OrgState, State};
@@ -27,18 +27,15 @@ use crate::authzen::request::Entity;
 use crate::authzen::subjects;
 use crate::consistency::{ReadError, ReadView, time_left};
 use crate::freshness::millis_rounded_up;
-use crate::{Error, Pdp};
+use crate::{Error, Pdp, gateway};
 pub use assumed::{assume_at, assumed_size, test_at};
 pub use explain::explain_at;
-pub(crate) use record::loggable_path;
 use record::{Purpose, Resource};
+pub(crate) use record::{hidden_decision, loggable_path};
 
 /// Maximum total number of places listed by the permits of one batch.
 // limits.md: requests
 pub const PLACES_MAX: usize = 50_000;
-
-/// Returns the reason why the caller will deny a call although the policy permits it.
-pub(crate) type Veto = fn(&CheckReply) -> Option<&'static str>;
 
 impl Pdp {
     /// Decides one request.
@@ -107,13 +104,14 @@ impl Pdp {
         }
     }
 
-    /// Decides one admitted request. A permit that `veto` rejects is recorded as a denial.
+    /// Decides one admitted request. A gateway passes the obligations that its API has `enforced`,
+    /// and a permit that it will not get is recorded as a denial.
     pub(crate) async fn decide_one(
         &self,
         authenticated: &Authenticated,
         request: &CheckRequest,
         deadline: Instant,
-        veto: Option<Veto>,
+        enforced: Option<Obligations>,
     ) -> Result<CheckReply, Error> {
         let _timer = self.metrics().time_check();
         let action = normalize_action(&request.action);
@@ -136,20 +134,20 @@ impl Pdp {
 
         let viewer = self.viewer_at(authenticated, &request.at, &read.view)?;
         // A decision that can be vetoed is recorded below, once its outcome is known.
-        let is_live = !request.is_test && veto.is_none() && !is_historical(&request.at);
+        let is_live = !request.is_test && enforced.is_none() && !is_historical(&request.at);
         let purpose = if is_live { Purpose::Enforce(authenticated) } else { Purpose::Inspect };
 
         let target = parsed.target(&read.view.state, || self.reader().now());
         let selected = target.check(&read.view.index, parsed.org, parsed.subject);
         let resource = parsed.resource(&request.resource);
         let decision = self.decide(&viewer, &selected, resource, purpose, &read);
-        let reply = build_reply(decision, &read, &read.view.state, &selected);
+        let reply = build_reply(&viewer, decision, &read, &read.view.state, &selected);
 
-        if let Some(veto) = veto {
-            let vetoed = veto(&reply);
+        if let Some(enforced) = enforced {
+            let vetoed = gateway::veto(&reply, enforced);
             if let Some(reason) = vetoed {
                 self.metrics().count_denial(reason);
-            } else {
+            } else if hidden_decision(&viewer, &read.view, &selected).is_none() {
                 // Only now is it certain that the grant was used.
                 self.usage().decide(&read.view, &selected.request);
             }
@@ -271,7 +269,7 @@ impl Pdp {
             let resource = parsed.resource(resource);
             let decision = self.decide(&viewer, &selected, resource, purpose, &read);
             let CheckReply { decision, reason, obligations, places, would_deny, .. } =
-                build_reply(decision, &read, &read.view.state, &selected);
+                build_reply(&viewer, decision, &read, &read.view.state, &selected);
 
             reply.answers.push((decision, reason));
             reply.would_deny.extend(would_deny.map(|reason| (index as u64, reason)));
@@ -333,6 +331,17 @@ pub fn authorize_check(viewer: &Viewer) -> Result<(), Error> {
         | Principal::EnforcementPoint { .. }
         | Principal::Application { .. }
         | Principal::Directory { .. } => Ok(()),
+    }
+}
+
+/// An explanation names the subject's grants everywhere, and a test finds when they start and end.
+fn authorize_explanation(viewer: &Viewer) -> Result<(), Error> {
+    match viewer.limited_to() {
+        Some(place) => Err(Error::Forbidden(format!(
+            "this key is limited to `{place}`, so it can check but cannot explain or test: sign \
+             in as a user"
+        ))),
+        None => authorize_check(viewer),
     }
 }
 
@@ -442,12 +451,14 @@ fn decision_reply(decision: Decision) -> CheckReply {
 
 /// The reply to a check that was decided on the view's state, or on one that is derived from it.
 pub fn build_reply(
+    viewer: &Viewer,
     decision: Decision,
     read: &ReadView,
     state: &State,
     selected: &Selected<'_>,
 ) -> CheckReply {
     let code = selected.reason(decision).as_str();
+    let places = viewer.narrow(state, selected.places(state, decision));
     CheckReply {
         reason: match selected.detail(decision) {
             Some(detail) => format!("{code}: {detail}"),
@@ -456,7 +467,7 @@ pub fn build_reply(
         revision: read.view.revision,
         staleness_ms: read.staleness_ms(),
         obligations: decision.obligations.names().map(str::to_owned).collect(),
-        places: selected.places(state, decision).iter().map(ToString::to_string).collect(),
+        places: places.iter().map(ToString::to_string).collect(),
         ..decision_reply(decision)
     }
 }

@@ -5,6 +5,7 @@ use std::borrow::Cow;
 
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::condition::Properties;
+use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::decide::evaluate::MatchedEndpoint;
 use bailiwick_policy::decide::reason::DecisionReason;
 use bailiwick_policy::decide::request::{Ask, Decision, Reason, Request, Subject, Verdict};
@@ -49,9 +50,8 @@ impl Pdp {
         read: &ReadView,
     ) -> Decision {
         let view = &read.view;
-        let request = &selected.request;
 
-        let hidden = hidden_reason(viewer, &view.state, request);
+        let hidden = hidden_decision(viewer, view, selected);
         let decision = match (hidden, purpose) {
             (Some(reason), _) => reason.into(),
             (None, Purpose::Enforce(_)) => self.enforce(selected, read),
@@ -178,6 +178,29 @@ impl Pdp {
         let bound = self.reader().stale_after_ms()?;
         Some(read.staleness_ms()).filter(|staleness| *staleness > bound)
     }
+}
+
+/// Like [`hidden_reason`], and also hides an answer that rests only on places outside a limited
+/// key's. A request that names no place can get one, about someone who also works elsewhere.
+pub(crate) fn hidden_decision(
+    viewer: &Viewer,
+    view: &PolicyView,
+    selected: &Selected<'_>,
+) -> Option<Reason> {
+    let hidden = hidden_reason(viewer, &view.state, &selected.request);
+    if hidden.is_some() || viewer.limited_to().is_none() {
+        return hidden;
+    }
+
+    let decision = selected.decide(&view.index);
+    let places = match selected.origin.and_then(|origin| origin.rule()) {
+        Some(rule) if selected.reason(decision) == DecisionReason::ConditionFailed => {
+            rule.terms.at.clone()
+        }
+        _ => selected.places(&view.state, decision),
+    };
+    let is_elsewhere = !places.is_empty() && viewer.narrow(&view.state, places).is_empty();
+    is_elsewhere.then_some(Reason::OutOfScope)
 }
 
 /// The reason to report if the viewer may not ask about this subject or place. It is the reason

@@ -3,7 +3,7 @@
 //!
 //! What Envoy itself has established is trusted: the certificate of the caller's connection, and
 //! the context from a route's configuration. The caller controls the headers, so no header can name
-//! a subject.
+//! a subject or declare obligations.
 
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
@@ -12,14 +12,13 @@ use axum::extract::{Extension, Request, State};
 use axum::http::HeaderMap;
 use axum::response::Response;
 use bailiwick_rpc::identity::CallerIdentity;
-use bailiwick_rpc::token;
 
 use super::envoy::*;
 use super::grpc::{self, Code};
 use super::{Connection, forward_auth, headers};
-use crate::Pdp;
-use crate::gateway::{Answer, Call, Outcome, Refusal, bearer_token};
+use crate::gateway::{Answer, Call, Outcome, Refusal, bearer_token, has_key};
 use crate::metrics::Protocol;
+use crate::{Pdp, obligations};
 
 /// The path of the gRPC method that Envoy calls.
 pub const PATH: &str = "/envoy.service.auth.v3.Authorization/Check";
@@ -35,6 +34,8 @@ const WAIT_MAX: Duration = Duration::from_secs(5);
 const REQUEST_BYTES_MAX: usize = 256 * 1_024;
 /// The key in a route's `context_extensions` that names the subject for all its callers.
 const SUBJECT: &str = "subject";
+/// The key in a route's `context_extensions` that lists the obligations that its API enforces.
+const OBLIGATIONS: &str = "obligations";
 
 /// The header with the caller's token or key.
 const AUTHORIZATION: &str = "authorization";
@@ -124,8 +125,7 @@ fn respond(pdp: &Pdp, metadata: &HeaderMap, answer: &Answer, aliases: Vec<String
 
 /// Returns the headers that some servers treat as one of [`STRIPPED_HEADERS`]: to CGI, WSGI and
 /// PHP, `X_Bailiwick.Subject` is the same as `X-Bailiwick-Subject`. Also returns `authorization` if
-/// it holds a Bailiwick key, with which anyone who reads the API's log could impersonate the
-/// caller.
+/// it holds a Bailiwick key.
 fn extra_headers_to_strip(http: &HttpRequest) -> Vec<String> {
     let normalize = |name: &str| -> String {
         name.chars()
@@ -142,9 +142,8 @@ fn extra_headers_to_strip(http: &HttpRequest) -> Vec<String> {
                 && STRIPPED_HEADERS.contains(&normalize(name).as_str())
         })
         .cloned();
-    let has_key = authorization(http)
-        .is_ok_and(|value| bearer_token(value).is_some_and(|key| key.starts_with(token::PREFIX)));
-    aliases.chain(has_key.then(|| AUTHORIZATION.to_owned())).collect()
+    let key = authorization(http).is_ok_and(has_key).then(|| AUTHORIZATION.to_owned());
+    aliases.chain(key).collect()
 }
 
 /// Extracts the call from Envoy's attributes.
@@ -158,12 +157,15 @@ fn parse_call(gateway: CallerIdentity, attributes: &AttributeContext) -> Result<
         .map(|source| source.certificate.as_str())
         .filter(|pem| !pem.is_empty());
     let source = headers::source(gateway.source.address.clone(), |name| values(http, name).last());
+    let declared = attributes.context_extensions.get(OBLIGATIONS);
+    let enforced = declared.map(|list| obligations::parse(list)).transpose();
     Ok(Call {
         gateway: CallerIdentity { source, ..gateway },
         is_self_check: false,
         certificate: certificate.map(headers::parse_certificate).transpose()?,
         authorization: authorization(http)?,
         subject: attributes.context_extensions.get(SUBJECT).map(String::as_str),
+        enforced: enforced.map_err(Refusal::malformed)?.unwrap_or_default(),
         method: &http.method,
         path: &http.path,
     })
@@ -255,7 +257,7 @@ fn metadata(answer: &Answer) -> Struct {
     };
     let mut fields = HashMap::from([
         ("reason".to_owned(), text(&answer.reason)),
-        ("obligations".to_owned(), list(&answer.reply.obligations)),
+        (OBLIGATIONS.to_owned(), list(&answer.reply.obligations)),
         ("places".to_owned(), list(&answer.reply.places)),
     ]);
     fields.extend(answer.subject.as_deref().map(|subject| (SUBJECT.to_owned(), text(subject))));

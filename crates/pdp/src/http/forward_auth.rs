@@ -6,6 +6,9 @@
 //! set are read only if the route's path names them. The query string selects nothing, because
 //! Caddy copies the caller's query there.
 //!
+//! A gateway declares the obligations that its API enforces before the route's name, as in
+//! `/authorize/obligations=places/request`, because the caller's path can follow that name.
+//!
 //! Handlers read the raw URI. A decoded path would differ from the one that the API receives.
 
 use std::time::{Duration, Instant};
@@ -17,12 +20,13 @@ use axum::http::header::{AUTHORIZATION, CONTENT_TYPE};
 use axum::http::{HeaderName, HeaderValue, StatusCode};
 use axum::response::Response;
 use axum::routing::any;
+use bailiwick_policy::decide::request::Obligations;
 use serde_json::json;
 
 use super::{Connection, headers};
-use crate::Pdp;
-use crate::gateway::{Answer, Call, Outcome, Refusal};
+use crate::gateway::{Answer, Call, Outcome, Refusal, has_key};
 use crate::metrics::Protocol;
+use crate::{Pdp, obligations};
 
 /// The timeout in the gateway configurations of `contrib/`.
 const GATEWAY_TIMEOUT: Duration = Duration::from_secs(1);
@@ -36,35 +40,37 @@ enum Convention {
     RequestLine { is_self_check: bool },
 }
 
+const ROOT: &str = "/authorize";
+/// What precedes the list of the obligations that the API enforces.
+const DECLARATION: &str = "/obligations=";
+/// The route of the gateways that cannot strip a header by its value.
+const FORWARDED: &str = "/forwarded";
+
 const ROUTES: [(&str, Convention); 4] = [
-    (
-        "/authorize/original",
-        Convention::Headers { method: "x-original-method", uri: "x-original-uri" },
-    ),
-    (
-        "/authorize/forwarded",
-        Convention::Headers { method: "x-forwarded-method", uri: "x-forwarded-uri" },
-    ),
-    ("/authorize/request", Convention::RequestLine { is_self_check: false }),
-    ("/authorize/self", Convention::RequestLine { is_self_check: true }),
+    ("/original", Convention::Headers { method: "x-original-method", uri: "x-original-uri" }),
+    (FORWARDED, Convention::Headers { method: "x-forwarded-method", uri: "x-forwarded-uri" }),
+    ("/request", Convention::RequestLine { is_self_check: false }),
+    ("/self", Convention::RequestLine { is_self_check: true }),
 ];
 
 pub(super) fn routes() -> Router<Pdp> {
     let mut router = Router::new();
-    for (prefix, convention) in ROUTES {
+    for (name, convention) in ROUTES {
         let handler = any(
             move |State(pdp): State<Pdp>,
                   Extension(connection): Extension<Connection>,
                   request: Request| {
-                authorize(pdp, connection, request, prefix, convention)
+                authorize(pdp, connection, request, name, convention)
             },
         );
-        if let Convention::Headers { .. } = convention {
-            router = router.route(prefix, handler.clone());
+        for prefix in [format!("{ROOT}{name}"), format!("{ROOT}{DECLARATION}{{list}}{name}")] {
+            if let Convention::Headers { .. } = convention {
+                router = router.route(&prefix, handler.clone());
+            }
+            router = router
+                .route(&format!("{prefix}/"), handler.clone())
+                .route(&format!("{prefix}/{{*rest}}"), handler.clone());
         }
-        router = router
-            .route(&format!("{prefix}/"), handler.clone())
-            .route(&format!("{prefix}/{{*rest}}"), handler);
     }
     router
 }
@@ -105,11 +111,11 @@ async fn authorize(
     pdp: Pdp,
     connection: Connection,
     request: Request,
-    prefix: &str,
+    name: &str,
     convention: Convention,
 ) -> Response {
     let (request, _body) = request.into_parts();
-    let result = match parse_call(&connection, &request, prefix, convention) {
+    let result = match parse_call(&connection, &request, name, convention) {
         Ok(call) => {
             pdp.authorize_call(&call, &connection.slot, Instant::now() + GATEWAY_TIMEOUT).await
         }
@@ -117,27 +123,44 @@ async fn authorize(
     };
     let answer = result.unwrap_or_else(|refusal| connection.refuse(&request.headers, refusal));
     pdp.metrics().count_gateway_response(Protocol::Http, answer.outcome.status());
-    to_response(&answer)
+
+    let mut response = to_response(&answer);
+    if name == FORWARDED
+        && answer.outcome == Outcome::Permit
+        && let Some(sent) = request.headers.get(AUTHORIZATION)
+    {
+        response.headers_mut().insert(AUTHORIZATION, authorization_for_api(sent));
+    }
+    response
+}
+
+/// The value with which a gateway replaces the caller's `Authorization` header.
+fn authorization_for_api(sent: &HeaderValue) -> HeaderValue {
+    let mut value =
+        if has_key(sent.to_str().ok()) { HeaderValue::from_static("") } else { sent.clone() };
+    value.set_sensitive(true);
+    value
 }
 
 fn parse_call<'a>(
     connection: &Connection,
     request: &'a axum::http::request::Parts,
-    prefix: &str,
+    name: &str,
     convention: Convention,
 ) -> Result<Call<'a>, Refusal> {
     let fields = &request.headers;
-    let after_prefix = |text: &'a str| text.strip_prefix(prefix).unwrap_or_default();
+    let target = request.uri.path_and_query().map_or("", |target| target.as_str());
+    let (enforced, suffix) = split_route(target, name)?;
+
     let (method, path, trust, is_self_check) = match convention {
         Convention::Headers { method, uri } => {
-            let trust = Trust::parse(after_prefix(request.uri.path()))?;
+            let trust = Trust::parse(suffix.split('?').next().unwrap_or_default())?;
             let method = headers::single(fields, method)?.ok_or_else(|| missing(method))?;
             let uri = headers::single_uri(fields, uri)?.ok_or_else(|| missing(uri))?;
             (method, uri, trust, false)
         }
         Convention::RequestLine { is_self_check } => {
-            let target = request.uri.path_and_query().map_or("", |target| target.as_str());
-            (request.method.as_str(), after_prefix(target), Trust::default(), is_self_check)
+            (request.method.as_str(), suffix, Trust::default(), is_self_check)
         }
     };
     let if_trusted =
@@ -150,9 +173,21 @@ fn parse_call<'a>(
             .transpose()?,
         authorization: headers::single(fields, AUTHORIZATION.as_str())?,
         subject: if_trusted(trust.subject, headers::SUBJECT)?,
+        enforced,
         method,
         path,
     })
+}
+
+/// Returns the obligations that are declared before a route's name, and what follows the name.
+fn split_route<'a>(target: &'a str, name: &str) -> Result<(Obligations, &'a str), Refusal> {
+    let route = target.strip_prefix(ROOT).unwrap_or_default();
+    let Some(declared) = route.strip_prefix(DECLARATION) else {
+        return Ok((Obligations::empty(), route.strip_prefix(name).unwrap_or_default()));
+    };
+
+    let (list, suffix) = declared.split_once(name).unwrap_or_default();
+    Ok((obligations::parse(list).map_err(Refusal::malformed)?, suffix))
 }
 
 fn missing(name: &str) -> Refusal {

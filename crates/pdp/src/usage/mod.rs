@@ -137,7 +137,10 @@ mod tests {
             .map(|number| Viewer {
                 credential: format!("pos-{number}").parse().unwrap(),
                 label: "".into(),
-                principal: Principal::EnforcementPoint { org: "acme".parse().unwrap() },
+                principal: Principal::EnforcementPoint {
+                    org: "acme".parse().unwrap(),
+                    place: "org".parse().unwrap(),
+                },
             })
             .collect();
         for _ in 0..3 {

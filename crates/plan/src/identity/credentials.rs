@@ -16,6 +16,7 @@ use bailiwick_model::object::*;
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::{Bounds, Place};
 use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::version::ClusterVersion;
 
 use super::{credential_terms, follower_keys, sign_ins};
 use crate::draft::Draft;
@@ -35,8 +36,12 @@ pub(crate) fn create(
     match kind {
         CredentialKind::Operator => {}
         CredentialKind::Application { .. } if credential_terms::is_role(draft.state, kind) => {}
-        CredentialKind::EnforcementPoint { org } => {
-            org_of(draft.state, org)?;
+        CredentialKind::EnforcementPoint { org, place } => {
+            let org = org_of(draft.state, org)?;
+            if place.is_some() {
+                draft.state.cluster_version.require(ClusterVersion::V6)?;
+                crate::staff::users::check_places_known(org, place)?;
+            }
         }
         CredentialKind::Application { org, application } => {
             if !org_of(draft.state, org)?.applications.contains_key(application) {

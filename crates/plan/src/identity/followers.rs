@@ -11,10 +11,11 @@ use bailiwick_model::limits::{
     FOLLOWER_OFFLINE_MS_MAX, FOLLOWER_OFFLINE_MS_MIN, FOLLOWER_POINTS_MAX, FOLLOWERS_MAX,
 };
 use bailiwick_model::object::{
-    AttachmentKind, AttachmentValue, CredentialKind, Delta, Object, Secret,
+    AttachmentKind, AttachmentValue, Credential, CredentialKind, Delta, Object, Secret,
 };
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::Place;
+use bailiwick_model::version::ClusterVersion;
 
 use super::follower_keys;
 use crate::invariants::Transition;
@@ -115,18 +116,73 @@ fn validate(
             "a follower can have at most {FOLLOWER_POINTS_MAX} enforcement points"
         )));
     }
-    let is_new = |id: &&CredentialId| before.is_none_or(|it| !it.enforcement_points.contains(*id));
-    for id in follower.enforcement_points.iter().filter(is_new) {
-        check_enforcement_point(org, id)?;
+    let has_moved = before.is_some_and(|it| it.place != follower.place);
+    for id in &follower.enforcement_points {
+        if before.is_none_or(|it| !it.enforcement_points.contains(id)) {
+            let point = find_enforcement_point(org, id)?;
+            check_place_is_stated(org, point, &follower.place)?;
+            check_place_is_covered(org, point, &follower.place)?;
+        } else if has_moved && let Some(point) = org.after.credential_in_force(id) {
+            check_place_is_covered(org, point, &follower.place)?;
+        }
     }
     Ok(())
 }
 
-/// Checks that a follower can authenticate an enforcement point.
-fn check_enforcement_point(org: Transition<'_>, id: &CredentialId) -> Result<(), Rejection> {
-    let wanted = Principal::EnforcementPoint { org: org.new.org.org.clone() };
-    let known = org.after.credentials.get(id);
-    let Some(point) = known.filter(|it| !it.revoked && org.after.principal(it) == wanted) else {
+/// A key that calls a follower lies in its store, and also works on the nodes. Only its creator
+/// knows whether it must be able to ask them about other places.
+fn check_place_is_stated(
+    org: Transition<'_>,
+    point: &Credential,
+    place: &Place,
+) -> Result<(), Rejection> {
+    let id = &point.id;
+    let is_in_use = || {
+        let mut followers = org.old.attachments.followers().values();
+        followers.any(|follower| follower.enforcement_points.contains(id))
+    };
+    if org.after.cluster_version < ClusterVersion::V6
+        || *place == Place::Org
+        || org.after.gateway_place(point).is_some()
+        || is_in_use()
+    {
+        return Ok(());
+    }
+
+    Err(invalid(format!(
+        "enforcement point `{id}` has no place, so whoever takes its key from `{place}` could ask \
+         the nodes about every store: create one with `--place {place}`, or with `--place org` \
+         if it must ask about others"
+    )))
+}
+
+fn check_place_is_covered(
+    org: Transition<'_>,
+    point: &Credential,
+    place: &Place,
+) -> Result<(), Rejection> {
+    if org.after.may_call_follower(org.new, point, place) {
+        return Ok(());
+    }
+
+    Err(invalid(format!(
+        "the place of enforcement point `{}` does not cover `{place}`: create one with `--place \
+         {place}`, and list it instead",
+        point.id
+    )))
+}
+
+/// Finds an enforcement point that a follower can authenticate.
+fn find_enforcement_point<'a>(
+    org: Transition<'a>,
+    id: &CredentialId,
+) -> Result<&'a Credential, Rejection> {
+    let known = org.after.credentials.get(id).filter(|it| {
+        !it.revoked
+            && it.kind.org() == Some(&org.new.org.org)
+            && matches!(org.after.principal(it), Principal::EnforcementPoint { .. })
+    });
+    let Some(point) = known else {
         return Err(invalid(format!(
             "`{id}` is not a valid enforcement point of this organisation: create one first"
         )));
@@ -139,7 +195,7 @@ fn check_enforcement_point(org: Transition<'_>, id: &CredentialId) -> Result<(),
              registered certificate"
         )));
     }
-    Ok(())
+    Ok(point)
 }
 
 /// A changed follower, with its settings before and after.

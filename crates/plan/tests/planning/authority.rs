@@ -21,7 +21,7 @@ use bailiwick_model::place::Bounds;
 /// several times, with different kinds of objects.
 fn commands() -> Vec<(&'static str, Command)> {
     let org = || id::<OrgCode>("acme");
-    let gate = CredentialKind::EnforcementPoint { org: org() };
+    let gate = CredentialKind::EnforcementPoint { org: org(), place: None };
     let user = |user: &str| CredentialKind::User { org: org(), user: id(user) };
     let key = CredentialKind::Application { org: org(), application: id("erp") };
     let text = || -> Arc<str> { "".into() };
@@ -554,7 +554,7 @@ fn another_orgs_existence_does_not_show() {
 #[test]
 fn an_owner_makes_no_operators_and_no_credentials_of_other_orgs() {
     let mut world = World::acme();
-    let beta = CredentialKind::EnforcementPoint { org: id("beta") };
+    let beta = CredentialKind::EnforcementPoint { org: id("beta"), place: None };
     assert_eq!(
         world.rejection_as(by("acme-ann"), credential("x", CredentialKind::Operator, 90)).code,
         RejectionCode::Forbidden

@@ -14,7 +14,9 @@ use bailiwick_policy::follower;
 use bailiwick_policy::follower::Follower;
 use bailiwick_policy::ids::{ObjectId, Tick};
 use bailiwick_policy::mutation::Mutation;
-use bailiwick_policy::object::{AttachmentEdit, AttachmentKind, AttachmentValue, Delta};
+use bailiwick_policy::object::{
+    AttachmentEdit, AttachmentKind, AttachmentValue, CredentialKind, Delta,
+};
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::permission::Action;
 use bailiwick_policy::plan::plan;
@@ -22,6 +24,7 @@ use bailiwick_policy::report::fleet;
 use bailiwick_policy::report::fleet::{Contact, Contacts, FollowerStatus, OldCopy, Standing};
 use bailiwick_policy::report::projection::{Part, Projector, assemble};
 use bailiwick_policy::state::State;
+use bailiwick_policy::version::ClusterVersion;
 use serde_json::json;
 
 use crate::conditions::apply;
@@ -216,6 +219,87 @@ fn settings_are_validated_and_an_edit_can_be_undone() {
     assert_invalid(&mut world, remove(store_id("empty")));
     world.ok(undo(&moved));
     world.ok(remove(store_id("empty")));
+}
+
+fn gateway(name: &str, byte: u8, place: Option<&str>) -> Command {
+    let kind = CredentialKind::EnforcementPoint { org: id("acme"), place: place.map(id) };
+    Command::CreateCredential { id: id(name), label: id(name), kind, secret: secret(byte) }
+}
+
+fn accepting(place: &str, point: &str) -> Follower {
+    let mut settings = at(place);
+    settings.enforcement_points.insert(id(point));
+    settings
+}
+
+#[test]
+fn a_follower_accepts_only_keys_whose_stated_place_covers_its_own() {
+    let mut world = shops();
+    world.rejection(gateway("lost", 91, Some("store:nowhere")));
+    world.ok(gateway("dover", 92, Some("store:dover")));
+    world.ok(gateway("central", 93, Some("org")));
+
+    assert_invalid(&mut world, edit("shop", accepting("store:dover", "acme-gate")));
+    assert_invalid(&mut world, edit("shop", accepting("zone:kent", "dover")));
+    world.ok(edit("shop", accepting("store:dover", "central")));
+    world.ok(edit("shop", accepting("store:dover", "dover")));
+    assert_invalid(&mut world, edit("shop", accepting("store:zzstore", "dover")));
+}
+
+#[test]
+fn version_5_stores_no_place_and_its_followers_keep_their_keys() {
+    let mut world = shops();
+    world.state.cluster_version = ClusterVersion::V5;
+    let rejection = world.rejection(gateway("dover", 91, Some("store:dover")));
+    assert!(rejection.code == RejectionCode::VersionRequired, "{rejection}");
+    world.ok(edit("shop", accepting("store:dover", "acme-gate")));
+
+    world.state.cluster_version = ClusterVersion::V6;
+    let mut settings = accepting("store:dover", "acme-gate");
+    settings.emails = true;
+    world.ok(edit("shop", settings));
+    world.ok(create("second", 92, accepting("store:zzstore", "acme-gate")));
+}
+
+#[test]
+fn a_key_that_was_enrolled_at_version_5_is_limited_to_its_followers_place() {
+    let mut world = shops();
+    world.state.cluster_version = ClusterVersion::V5;
+    let settings = accepting("store:dover", "pc-gateway");
+    let mut enrolment = follower::create(&id("acme"), [(id("pc"), secret(91), settings)]);
+    enrolment.commands.push(gateway("pc-gateway", 92, None));
+    world.ok(enrolment.into_command());
+    // Only its name suggests that this key belongs to the follower `shop`.
+    world.ok(gateway("shop-gateway", 93, None));
+
+    let sees = |world: &World, key| {
+        let viewer = world.viewer(key);
+        ["kit", "zzuser"].map(|it| viewer.may_check(&world.state, "acme", Subject::User(it), None))
+    };
+    assert_eq!(sees(&world, "pc-gateway"), [true, false]);
+    assert_eq!(sees(&world, "shop-gateway"), [true, true]);
+
+    world.ok(edit("pc", at("store:dover")));
+    world.ok(revoke("pc"));
+    assert_eq!(sees(&world, "pc-gateway"), [true, false]);
+}
+
+#[test]
+fn a_copy_has_a_key_without_its_place_and_only_while_that_covers_the_copy() {
+    let mut world = shops();
+    world.ok(gateway("county", 91, Some("zone:kent")));
+    let follower = accepting("store:dover", "county");
+    world.ok(edit("shop", follower.clone()));
+
+    let objects = parts(&world.state, &follower).map(|part| part.objects).concat();
+    assert!(objects.iter().all(|object| object.min_version() <= ClusterVersion::V5));
+    let accepts = |world: &World| {
+        Viewer::of_credential(&copy_of(&world.state, &follower), &id("county")).is_some()
+    };
+    assert!(accepts(&world));
+
+    world.ok(apply(&world, json!({"stores": {"dover": {"zone": "zzzone"}}})));
+    assert!(!accepts(&world));
 }
 
 #[test]

@@ -180,7 +180,7 @@ fn ag_9_nothing_gets_a_name_that_shows_nothing() {
             Command::CreateCredential {
                 id: id("gate-2"),
                 label: name(),
-                kind: CredentialKind::EnforcementPoint { org: id("acme") },
+                kind: CredentialKind::EnforcementPoint { org: id("acme"), place: None },
                 secret: secret(99),
             },
             Command::Apply {

@@ -139,7 +139,7 @@ fn refusal(code: RejectionCode) -> (World, Actor, Command) {
             let mut world = World::acme();
             let row = world.ok_row(credential(
                 "acme-gate-2",
-                CredentialKind::EnforcementPoint { org: id("acme") },
+                CredentialKind::EnforcementPoint { org: id("acme"), place: None },
                 77,
             ));
             // The credential was revoked since. That its creation can't be undone at all is checked

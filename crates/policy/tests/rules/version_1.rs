@@ -78,7 +78,7 @@ fn a_revocation_leaves_the_proposals_of_the_credential() {
 
 #[test]
 fn a_credential_has_no_recorded_author() {
-    let gate = CredentialKind::EnforcementPoint { org: id("acme") };
+    let gate = CredentialKind::EnforcementPoint { org: id("acme"), place: None };
     let changes = both(World::orgs()).map(|mut world| {
         world.try_as(by("acme-ann"), credential("gate", gate.clone(), 99)).changes.len()
     });

@@ -121,7 +121,7 @@ impl<'a> Changes<'a> {
 fn concerns_everyone(old: &Projector<'_>, new: &Projector<'_>) -> bool {
     let mut credentials = differing(&old.state.credentials, &new.state.credentials);
     let changes_point = credentials.any(|it| {
-        matches!(&it.kind, CredentialKind::EnforcementPoint { org } if *org == new.org.org.org)
+        matches!(&it.kind, CredentialKind::EnforcementPoint { org, .. } if *org == new.org.org.org)
     });
 
     changes_point

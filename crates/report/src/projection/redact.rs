@@ -6,11 +6,11 @@ use std::sync::Arc;
 use bailiwick_model::directory::Link;
 use bailiwick_model::name::Name;
 use bailiwick_model::object::{
-    AttachmentKind, AttachmentValue, Meta, Object, Profile, SetGrant, StoreDetails,
+    AttachmentKind, AttachmentValue, CredentialKind, Meta, Object, Profile, SetGrant, StoreDetails,
 };
 use bailiwick_model::place::Place;
 
-use super::{Part, Selection};
+use super::{COPY_VERSION, Part, Selection};
 
 impl Selection {
     /// The part that is sent.
@@ -27,7 +27,8 @@ impl Selection {
             has_emails: extent.as_ref().is_some_and(|it| it.has_emails),
             unnamed: "unnamed".parse().expect("this is a valid name"),
         };
-        let objects = objects.iter().cloned().filter_map(|it| redactor.object(it)).collect();
+        let objects = Vec::from_iter(objects.iter().cloned().filter_map(|it| redactor.object(it)));
+        debug_assert_eq!(objects.iter().find(|it| it.min_version() > COPY_VERSION), None);
         Part { objects, extent: extent.clone() }
     }
 }
@@ -94,8 +95,15 @@ impl Redactor {
             Object::Scope(it) => Arc::make_mut(it).description = Arc::default(),
             Object::Endpoint(it) => Arc::make_mut(it).name = None,
             Object::Till(it) => Arc::make_mut(it).name = None,
-            // This also keeps a credential that is bound to a certificate name from matching.
-            Object::Credential(it) => Arc::make_mut(it).label = self.unnamed.clone(),
+            Object::Credential(it) => {
+                let credential = Arc::make_mut(it);
+                // This also keeps a credential that is bound to a certificate name from matching.
+                credential.label = self.unnamed.clone();
+                // A copy has only the keys whose place covers all of it.
+                if let CredentialKind::EnforcementPoint { place, .. } = &mut credential.kind {
+                    *place = None;
+                }
+            }
             Object::Override(_) | Object::Hours(_) => {}
             Object::Rule(it) => {
                 let terms = &mut Arc::make_mut(it).terms;

@@ -402,7 +402,7 @@ proptest! {
             label: "ann".into(),
             principal: Principal::User { org: id("acme"), user: id("ann") },
         };
-        let gate = Viewer { principal: Principal::EnforcementPoint { org: id("acme") }, ..owner.clone() };
+        let gate = Viewer { principal: Principal::EnforcementPoint { org: id("acme"), place: id("org") }, ..owner.clone() };
         let operator = Viewer { principal: Principal::Operator, ..owner.clone() };
         for query in &queries {
             prop_assert_eq!(list(&world.state, &gate, query), empty_as(&list(&world.state, &gate, query)), "{:?}", query);

@@ -268,6 +268,19 @@ fn platform() -> Platform {
     }
 }
 
+/// An enforcement point that is limited to a store.
+pub(crate) fn limited_gateway() -> Object {
+    Object::Credential(Arc::new(Credential {
+        id: id("north-7-gateway"),
+        label: id("Gateway"),
+        kind: CredentialKind::EnforcementPoint { org: org(), place: Some(id("store:north-7")) },
+        secret: Secret::TokenHash([6; 32]),
+        revoked: false,
+        meta: meta(),
+        bounds: Bounds::ALWAYS,
+    }))
+}
+
 /// Commands with the shapes that came with these: bounds, places, verbs, a whole catalogue.
 pub(super) fn commands() -> Vec<Command> {
     let row = UserRow {

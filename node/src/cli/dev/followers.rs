@@ -72,8 +72,8 @@ async fn enrol(calls: &Calls, directory: &Path) -> Result<bool, BoxError> {
         followers.push((id, secret, follower));
     }
     let mut change = create(&org, followers);
-    let (label, kind) =
-        ("Gateway in the shops".parse()?, CredentialKind::EnforcementPoint { org: org.clone() });
+    let label = "Gateway in the shops".parse()?;
+    let kind = CredentialKind::EnforcementPoint { org: org.clone(), place: Some(Place::Org) };
     change.commands.push(Command::CreateCredential { id: gateway, label, kind, secret });
     let client = calls.admin(calls.leader().await?, None).await?;
     let rejection = submit(&client, &change.into_command(), "shops with unreliable links").await?;

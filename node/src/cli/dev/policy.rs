@@ -11,6 +11,7 @@ use bailiwick_pdp::freshness::wall_clock;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{CredentialId, ObjectId, Tick};
 use bailiwick_policy::object::{AttachmentEdit, AttachmentValue, CredentialKind, Secret};
+use bailiwick_policy::place::Place;
 use bailiwick_rpc::token::Token;
 
 use super::READY_TIMEOUT;
@@ -44,7 +45,7 @@ pub(super) async fn load(
     let credential = Command::CreateCredential {
         id: id.clone(),
         label: "Application under test".parse()?,
-        kind: CredentialKind::EnforcementPoint { org: org.clone() },
+        kind: CredentialKind::EnforcementPoint { org: org.clone(), place: Some(Place::Org) },
         secret: Secret::TokenHash(token.hash()),
     };
     let search = AttachmentEdit::Set {

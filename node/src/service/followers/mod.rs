@@ -186,7 +186,7 @@ impl Service {
         contact.revision = self.confirmed_revision(&id, poll);
         contact.offline_seconds = held_period.max(saved_period);
         contact.problem = poll.problem.as_deref().map(printable);
-        contact.is_outdated = poll.is_outdated(self.0.views.policy().state.cluster_version);
+        contact.is_outdated = poll.is_outdated();
         contact.machine = poll.machine.clone();
         contact.machine.build = poll.machine.build.as_deref().map(printable);
 
@@ -340,6 +340,7 @@ mod tests {
         let fixture = Fixture::new(QUOTAS).await;
         let key = create_follower(&fixture).await;
         let _publisher = publish(&fixture.service);
+        assert!(fixture.service.0.views.policy().state.cluster_version >= ClusterVersion::V6);
 
         for (version, is_outdated) in [(None, true), (Some(4), true), (Some(5), false)] {
             let poll = Poll { version: version.map(ClusterVersion), ..Poll::default() };

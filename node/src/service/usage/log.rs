@@ -273,7 +273,8 @@ mod tests {
     #[test]
     fn a_credential_is_recorded_once_a_minute_unless_it_is_an_operators() {
         let (recorder, mut counts) = empty();
-        let gateway = CredentialKind::EnforcementPoint { org: "acme".parse().unwrap() };
+        let gateway =
+            CredentialKind::EnforcementPoint { org: "acme".parse().unwrap(), place: None };
         for (id, kind) in
             [("pos", gateway.clone()), ("pos", gateway), ("op", CredentialKind::Operator)]
         {

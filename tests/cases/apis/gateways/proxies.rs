@@ -2,12 +2,14 @@
 //! tells what it got.
 
 use std::convert::Infallible;
+use std::path::Path;
 use std::process::{Child, Command as Program, Stdio};
 
 use bailiwick_policy::issuer::KeySource;
 use bailiwick_policy::object::CredentialKind;
 use bailiwick_rpc::token::Token;
 use bailiwick_tests::harness::process::signal;
+use bailiwick_tests::harness::script::Shell;
 use bailiwick_tests::harness::web::Web;
 use bailiwick_tests::harness::{
     BOUND, Cluster, Gateway, Identity, Progress, Settings, code, ports, seed, until,
@@ -329,9 +331,22 @@ async fn check_gateway(words: &[&str]) {
     forged_headers_do_not_reach_the_api(&gateway, token).await;
     forged_identities_are_refused(&gateway).await;
 
-    if program != "traefik" {
-        progress.phase("a caller's own key goes no further than the gateway");
-        caller_keys_are_stripped(&cluster, &gateway, &good).await;
+    progress.phase("a caller's own key goes no further than the gateway");
+    caller_keys_are_stripped(&cluster, &gateway, &good).await;
+
+    progress.phase("a permit with obligations passes only where the gateway declares them");
+    let cashier = cashier_with_obligations(&cluster).await;
+    let cashier = ("Authorization", cashier.as_str());
+    undeclared_obligations_are_denied(&gateway, cashier).await;
+    {
+        let (directory, [port, api_port, _]) = configured(&cluster, program);
+        declare_obligations(directory.path());
+        api(api_port).await;
+        let declaring = Proxy::start(command(), &key, directory, port);
+        wait_for_status(&declaring, token, 200).await;
+
+        let answer = declaring.decided("GET", ORDERS, &[cashier]).await;
+        Proxy::seen(Ok(answer), 200, "x-bailiwick-places: store:s1");
     }
 
     progress.phase("paths that the API may read differently from Bailiwick");
@@ -477,6 +492,47 @@ async fn caller_keys_are_stripped(cluster: &Cluster, gateway: &Proxy, good: &str
 
     let (_, body) = gateway.decided("GET", CUSTOMER, &[("Authorization", good)]).await;
     assert!(body.contains(good), "a token of an identity provider is for the API, too: {body}");
+}
+
+const ORDERS: &str = "/v2/store-orders";
+
+/// Creates a user who may list [`ORDERS`] only for one store. Returns their `Authorization` header.
+async fn cashier_with_obligations(cluster: &Cluster) -> String {
+    let key = Shell::new(cluster, &settings()).output(&format!(
+        "acme() {{ operator --org {ORG} --yes \"$@\" >&2; }}
+        acme endpoint create GET {ORDERS} --scopes order.order_read
+        acme user create kit --place store:s1
+        acme user-group create Cashiers
+        acme user-group controls add Cashiers 'Orders Viewer'
+        acme user-group members add Cashiers kit
+        acme credential create user kit --user kit --token-out kit.token
+        cat kit.token"
+    ));
+    cluster.equal().await;
+    format!("Bearer {key}")
+}
+
+async fn undeclared_obligations_are_denied(gateway: &Proxy, cashier: Header<'_>) {
+    let claimed = [cashier, ("X-Bailiwick-Obligations", "places"), ("obligations", "places")];
+    for path in [ORDERS, &format!("{ORDERS}?obligations=places")] {
+        let answer = gateway.decided("GET", path, &claimed).await;
+        Proxy::seen(Ok(answer), 403, "obligations_unsupported");
+    }
+}
+
+/// Follows the comments in a configuration, to declare `own_only` and `places`.
+fn declare_obligations(directory: &Path) {
+    let declared = "/authorize/obligations=own_only,places/forwarded\n";
+    for name in ["Caddyfile", "dynamic.yaml", "envoy.yaml"] {
+        let file = directory.join(name);
+        let Ok(text) = std::fs::read_to_string(&file) else { continue };
+
+        let text = text
+            .replace("/authorize/forwarded\n", declared)
+            .replace("# typed_per_filter_config", "typed_per_filter_config")
+            .replace("                #   ", "                  ");
+        std::fs::write(file, text).expect("written");
+    }
 }
 
 async fn ambiguous_paths_reach_no_other_endpoint(gateway: &Proxy, token: Header<'_>) {

@@ -58,7 +58,7 @@ impl Shop {
         settings.enforcement_points.insert(code("gate"));
         let mut change = create(&code(ORG), [(code(ID), Secret::TokenHash(key.hash()), settings)]);
         let (kind, secret) = (
-            CredentialKind::EnforcementPoint { org: code(ORG) },
+            CredentialKind::EnforcementPoint { org: code(ORG), place: None },
             Secret::TokenHash(gateway.hash()),
         );
         change.commands.push(Command::CreateCredential {
@@ -80,6 +80,8 @@ impl Shop {
             token_file: "shop.token".into(),
             data: DATA.into(),
             plain_listen: Some(format!("machine-{}{LOOPBACK_PORT}", machine.index)),
+            // The machine's clock keeps running while it is off.
+            require_hardware_clock: Some(false),
             ..FollowerConfig::default()
         };
         let shop = Self { machine, process: boot(machine, config.clone()), config, gateway };

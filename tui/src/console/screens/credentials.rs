@@ -4,6 +4,7 @@ use bailiwick_policy::credential::Principal;
 use bailiwick_policy::ids::CredentialId;
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
 use bailiwick_policy::object::{AttachmentKind, Credential, CredentialKind};
+use bailiwick_policy::place::Place;
 use bailiwick_policy::report::abilities::Ability;
 use bailiwick_rpc::api::AttachmentsRequest;
 
@@ -22,6 +23,10 @@ const LABEL: FormField =
     FormField::text("Label", "Optional: where the credential is used.").flag("--label");
 const LIFETIME: FormField =
     FormField::duration("Lifetime", "Such as 8h or 90d. Empty means no expiry.").flag("--ttl");
+const GATEWAY_PLACE: FormField =
+    FormField::new("Place", "Optional: limits it to a store, zone or concept.", Kind::Place)
+        .extra()
+        .flag("--place");
 const ALLOW_SEARCH: FormField = FormField::choice(
     "Allow search",
     "Whether the gateway may use the AuthZEN searches.",
@@ -198,7 +203,8 @@ fn describe_principal(model: &Model, credential: &Credential) -> (&'static str, 
     match principal(model, credential) {
         Principal::Operator => ("operator", "all organisations".to_owned()),
         Principal::User { org, user } => ("user", format!("{user} of {org}")),
-        Principal::EnforcementPoint { org } => ("gateway", org.to_string()),
+        Principal::EnforcementPoint { org, place: Place::Org } => ("gateway", org.to_string()),
+        Principal::EnforcementPoint { org, place } => ("gateway", format!("{place} of {org}")),
         Principal::Follower { org } => ("follower", org.to_string()),
         Principal::Application { org, application: id } | Principal::Directory { org, id } => {
             ("application", format!("{id} of {org}"))
@@ -213,12 +219,14 @@ fn describe_principal(model: &Model, credential: &Credential) -> (&'static str, 
 fn new_enforcement_point(model: &mut Model) {
     let note = "A gateway (enforcement point) uses this credential to check requests.";
     let words = ["credential", "create", "enforcement-point"];
-    let lines = [(CREDENTIAL_ID, ""), (LABEL, ""), (LIFETIME, ""), (ALLOW_SEARCH, "")];
+    let lines =
+        [(CREDENTIAL_ID, ""), (LABEL, ""), (LIFETIME, ""), (ALLOW_SEARCH, ""), (GATEWAY_PLACE, "")];
 
-    let build = |[id, label, lifetime, search]: [FormEntry; 4]| {
+    let build = |[id, label, lifetime, search, place]: [FormEntry; 5]| {
         let new = new_credential(id, label, lifetime)?;
         let allow_search = search.parse(parse_switch)?;
-        Ok(create_command(CredentialOf::EnforcementPoint { new, allow_search }))
+        let place = place.parse(str::parse)?;
+        Ok(create_command(CredentialOf::EnforcementPoint { new, place, allow_search }))
     };
     Form::command("New gateway credential", note, &words, lines, build).open(model);
 }

@@ -708,8 +708,10 @@ fn a_credential_of_another_organisation_is_revoked_from_the_list_too() {
         owner: "mia".parse().expect("an id"),
         owner_name: "Mia".parse().expect("a name"),
     });
-    let (id, kind): (CredentialId, _) =
-        ("stolen".parse().expect("an id"), CredentialKind::EnforcementPoint { org: rival });
+    let (id, kind): (CredentialId, _) = (
+        "stolen".parse().expect("an id"),
+        CredentialKind::EnforcementPoint { org: rival, place: None },
+    );
     driver.world.given(Command::CreateCredential {
         id: id.clone(),
         label: "stolen".parse().expect("a label"),

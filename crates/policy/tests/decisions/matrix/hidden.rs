@@ -128,7 +128,7 @@ proptest! {
         for kind in [
             CredentialKind::User { org: id("beta"), user: id("ann") },
             CredentialKind::User { org: id(ORG), user: id("nobody") },
-            CredentialKind::EnforcementPoint { org: id(ORG) },
+            CredentialKind::EnforcementPoint { org: id(ORG), place: None },
             CredentialKind::Application { org: id(ORG), application: id("widget") },
         ] {
             let viewpoint = Viewpoint { state: &state, viewer: &viewer(kind) };

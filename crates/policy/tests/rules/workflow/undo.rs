@@ -145,7 +145,7 @@ fn put_stores_in(zone: &str) -> Command {
 fn credentials_orgs_and_the_clusters_own_are_not_undone() {
     let mut world = World::acme();
     let commands = [
-        credential("gate-9", CredentialKind::EnforcementPoint { org: id("acme") }, 99),
+        credential("gate-9", CredentialKind::EnforcementPoint { org: id("acme"), place: None }, 99),
         revoke("gate-9"),
         create_org("gamma"),
         Command::RetireNode { node: 9 },

@@ -551,7 +551,10 @@ fn add_credential(card: &mut Card<'_>, model: &Model, credential: &Credential) {
     let holder = match credentials::principal(model, credential) {
         Principal::Operator => "a platform operator".to_owned(),
         Principal::User { user, .. } => format!("user {user}"),
-        Principal::EnforcementPoint { .. } => "an enforcement point".to_owned(),
+        Principal::EnforcementPoint { .. } => match credential.kind.place() {
+            Some(place) => format!("an enforcement point at {place}"),
+            None => "an enforcement point".to_owned(),
+        },
         Principal::Follower { .. } => "a follower".to_owned(),
         Principal::Application { application: id, .. } | Principal::Directory { id, .. } => {
             format!("application {id}")

@@ -90,7 +90,7 @@ async fn every_kind_of_credential_has_the_access_that_it_has_over_rpc() {
     let fixture = &node.fixture;
     let revoked = fixture.owner("revoked").await;
     fixture.commit(Command::RevokeCredential { id: revoked.id.clone() }).await;
-    let point = CredentialKind::EnforcementPoint { org: acme() };
+    let point = CredentialKind::EnforcementPoint { org: acme(), place: None };
     // `tests/cases/apis/authzen/credentials.rs` covers the other kinds.
     let table = [
         (fixture.credential("operator-2", CredentialKind::Operator).await, [200; 5]),

@@ -3,6 +3,8 @@
 
 mod access;
 mod evaluation;
+mod gateways;
+mod limited_keys;
 mod search;
 
 use std::sync::Arc;

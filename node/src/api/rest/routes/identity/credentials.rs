@@ -10,6 +10,7 @@ use bailiwick_policy::name::Name;
 use bailiwick_policy::object::{
     AttachmentEdit, AttachmentKind, AttachmentValue, CredentialKind, Secret,
 };
+use bailiwick_policy::place::Place;
 use bailiwick_policy::report::list::{Item, List};
 use bailiwick_policy::version::ClusterVersion;
 use schemars::JsonSchema;
@@ -76,6 +77,8 @@ pub struct Credential {
     kind: &'static str,
     user: Option<Valid<UserId>>,
     application: Option<Valid<ApplicationId>>,
+    /// The place to which an enforcement point is limited.
+    place: Option<Valid<Place>>,
     /// Whether its holder presents a client certificate instead of a key.
     uses_certificate: bool,
     allow_search: bool,
@@ -111,6 +114,8 @@ struct CredentialCreate {
     kind: CredentialHolder,
     /// The user's ID, for the kind `user`.
     user: Option<Valid<UserId>>,
+    /// Limits an enforcement point to the subjects and decisions at this place.
+    place: Option<Valid<Place>>,
     /// Lets an enforcement point use the AuthZEN searches.
     #[serde(default)]
     allow_search: bool,
@@ -179,6 +184,7 @@ impl Kind for Credentials {
             kind: record.kind,
             user: record.user.map(Valid),
             application: record.application.map(Valid),
+            place: credential.kind.place().cloned().map(Valid),
             uses_certificate: matches!(credential.secret, Secret::CertificateFingerprint(_)),
             allow_search: entry.attachment(AttachmentKind::SearchRight).is_some(),
             follower: entry.attachment(AttachmentKind::Follower).is_some()
@@ -226,10 +232,14 @@ fn label_or_id(label: Option<Name>, id: &CredentialId) -> Result<Name, Problem> 
 
 impl CredentialCreate {
     fn holder(&self, org: OrgCode) -> Result<CredentialKind, Problem> {
+        let place = self.place.clone().map(|place| place.0);
         match (self.kind, self.user.clone()) {
+            (CredentialHolder::User, _) if place.is_some() => {
+                Err(Problem::invalid("place", "applies only to an enforcement point: omit it"))
+            }
             (CredentialHolder::User, Some(Valid(user))) => Ok(CredentialKind::User { org, user }),
             (CredentialHolder::EnforcementPoint, None) => {
-                Ok(CredentialKind::EnforcementPoint { org })
+                Ok(CredentialKind::EnforcementPoint { org, place })
             }
             (CredentialHolder::User, None) => {
                 Err(Problem::invalid("user", "is required for the kind `user`"))
@@ -276,6 +286,9 @@ async fn create(
         if name.is_some() && snapshot.cluster_version() == ClusterVersion::V1 {
             let cause = "is unavailable at cluster version 1: finish upgrading the nodes first";
             return Err(Problem::invalid("certificate_name", cause));
+        }
+        if kind.place().is_some() && snapshot.cluster_version() < ClusterVersion::V6 {
+            return Err(Problem::invalid("place", "is unavailable until `cluster upgrade`"));
         }
 
         let (secret, certificate_expiry) = match (&name, body.certificate.clone()) {

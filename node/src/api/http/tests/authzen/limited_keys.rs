@@ -1,0 +1,136 @@
+//! An enforcement point that is limited to the store `s1` learns nothing about `s2`, by any API.
+
+use std::time::{Duration, Instant};
+
+use bailiwick_admin::policy_file::Standalone;
+use bailiwick_pdp::Error;
+use bailiwick_pdp::freshness::wall_clock;
+use bailiwick_policy::ids::ObjectId;
+use bailiwick_policy::object::{AttachmentEdit, AttachmentValue, CredentialKind};
+use bailiwick_rpc::api::{AssumedChecksRequest, CheckManyRequest, CheckRequest};
+
+use super::*;
+
+/// Kit works at `s1`, Sam at `s2`, and Lou at both. Only `s2` lets them void.
+const SHOPS: &str = "
+zones: { north: { name: North } }
+stores:
+  s1: { name: One, zone: north, tills: { t1: { name: Front } } }
+  s2: { name: Two, zone: north, tills: { t1: { name: Front } } }
+user-groups: { cashiers: { name: Cashiers } }
+rules:
+  refund: { group: cashiers, allow: refund/issue }
+  void: { group: cashiers, allow: refund/void, at: ['store:s2'], if: [resource.amount in 0..35] }
+users:
+  boss: { name: Boss, type: owner }
+  kit: { name: Kit, type: standard, places: ['store:s1'], groups: [{ id: cashiers }] }
+  sam: { name: Sam, type: standard, places: ['store:s2'], groups: [{ id: cashiers }] }
+  lou: { name: Lou, type: standard, places: ['zone:north'], groups: [{ id: cashiers }] }
+";
+
+/// A node with that organisation, and the limited key, which may also search.
+async fn shops() -> (Node, Key) {
+    let node = Node::start().await;
+    let Standalone { org, commands, .. } =
+        Standalone::new(SHOPS.as_bytes(), Some("shops"), wall_clock()).unwrap();
+    let open = EndpointRow { open: Some(true), ..EndpointRow::new("GET", "/health") };
+    let open = Command::PutEndpoints { org: org.clone(), mode: PutMode::Import, rows: vec![open] };
+    for command in commands.into_iter().chain([open]) {
+        node.fixture.commit(command).await;
+    }
+
+    let place = Some("store:s1".parse().unwrap());
+    let kind = CredentialKind::EnforcementPoint { org: org.clone(), place };
+    let key = node.fixture.credential("s1-key", kind).await;
+    let target = ObjectId::Credential(key.id.clone());
+    let search = AttachmentEdit::Set { target, value: AttachmentValue::SearchRight };
+    node.fixture.commit(search.into_command(org)).await;
+    (node, key)
+}
+
+fn refund(user: &str, action: &str, properties: Value) -> Value {
+    let body = with_obligations(&evaluation(user, action, "refund", "1"));
+    with(&body, "resource.properties", properties)
+}
+
+#[tokio::test]
+async fn an_evaluation_is_answered_only_for_the_keys_place() {
+    let (node, key) = shops().await;
+
+    for (user, action, properties, reason) in [
+        ("kit", "issue", json!({"place": "store:s1"}), "permit_scope"),
+        ("lou", "issue", json!({"place": "till:s1/t1"}), "permit_scope"),
+        ("lou", "issue", json!({}), "permit_scope"),
+        ("sam", "issue", json!({"place": "store:s2"}), "subject_unknown"),
+        ("sam", "issue", json!({}), "subject_unknown"),
+        ("nobody", "issue", json!({}), "subject_unknown"),
+        ("lou", "issue", json!({"place": "store:s2"}), "out_of_scope"),
+        ("lou", "issue", json!({"place": "store:nowhere"}), "out_of_scope"),
+        ("lou", "void", json!({"amount": 20}), "out_of_scope"),
+        ("lou", "void", json!({"amount": 40}), "out_of_scope"),
+    ] {
+        let body = refund(user, action, properties);
+        let reply = node.post(&key, "evaluation", &[], &body).await;
+
+        assert_eq!(reply.json()["context"]["reason"], reason, "{body}");
+        let hidden = ["s2", "north", "35"];
+        assert!(hidden.iter().all(|it| !reply.text.contains(it)), "{body}: {}", reply.text);
+    }
+}
+
+#[tokio::test]
+async fn filters_and_searches_cover_only_the_keys_place() {
+    let (node, key) = shops().await;
+    let ask = async |api, user, action| {
+        node.post(&key, api, &[], &refund(user, action, json!({}))).await.json()
+    };
+
+    let filter = ask("filter", "lou", "issue").await;
+    assert_eq!(filter["clauses"][0]["places"], json!(["store:s1"]), "{filter}");
+    assert_eq!(filter["limited_to"], "store:s1");
+    assert_eq!(ask("filter", "lou", "void").await["clauses"], json!([]));
+    assert_eq!(ask("filter", "sam", "issue").await["clauses"], json!([]));
+
+    let found = ask("search/subject", "", "issue").await;
+    let ids = found["results"].as_array().unwrap().iter().map(|it| it["id"].as_str().unwrap());
+    assert_eq!(Vec::from_iter(ids), ["boss", "kit", "lou"]);
+    assert!(!found.to_string().contains("north"), "{found}");
+}
+
+#[tokio::test]
+async fn the_rpc_api_checks_within_the_keys_place_and_explains_nothing() {
+    let (node, key) = shops().await;
+    let (pdp, caller) = (&node.fixture.pdp, &key.identity);
+    let deadline = Instant::now() + Duration::from_secs(60);
+
+    let check = |subject: &str| (subject.to_owned(), "GET".to_owned(), "/health".to_owned());
+    let checks = ["till:s1/t1", "till:s2/t1", "store:s2", "user:sam"].map(check).into();
+    let batch = CheckManyRequest { checks, ..CheckManyRequest::default() };
+    let answers = pdp.check_many(caller, batch, deadline).await.unwrap().answers;
+    let reasons = Vec::from_iter(answers.iter().map(|(_, reason)| reason.as_str()));
+    assert_eq!(reasons, ["permit_open", "till_unknown", "store_unknown", "subject_unknown"]);
+
+    let (subject, action, resource) = check("user:kit");
+    let request = CheckRequest { subject, action, resource, ..CheckRequest::default() };
+    let explained = pdp.explain(caller, request, deadline).await;
+    assert!(matches!(explained, Err(Error::Forbidden(_))));
+    let assumed = pdp.check_assuming(caller, AssumedChecksRequest::default(), deadline).await;
+    assert!(matches!(assumed, Err(Error::Forbidden(_))));
+}
+
+#[tokio::test]
+async fn an_open_endpoint_takes_a_caller_from_elsewhere_for_anonymous() {
+    let (node, key) = shops().await;
+
+    for (caller, seen) in [("user:kit", "user:kit"), ("user:sam", ""), ("till:s2/t1", "")] {
+        let request = Request::get("/authorize/original/trust=subject")
+            .header("x-bailiwick-key", key.token.reveal())
+            .header("x-bailiwick-subject", caller)
+            .header("x-original-method", "GET")
+            .header("x-original-uri", "/health");
+        let reply = node.send(request.body(Body::empty()).unwrap()).await;
+
+        assert_eq!(reply.status, 200, "{caller}: {reply:?}");
+        assert_eq!(reply.headers["x-bailiwick-subject"], seen);
+    }
+}
