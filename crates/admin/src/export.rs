@@ -8,6 +8,7 @@ use std::collections::HashMap;
 use std::fmt::Display;
 use std::sync::LazyLock;
 
+use bailiwick_policy::condition::explicit_time_zone;
 use bailiwick_policy::ids::{ExternalId, ObjectId, UserId};
 use bailiwick_policy::model::hours::Hours;
 use bailiwick_policy::object::{Attachment, AttachmentValue, Endpoint, User, UserMore};
@@ -385,7 +386,7 @@ fn store_row(item: &Item, default_observes: bool) -> Option<[Value; STORE_COLUMN
         text(cell::join(&details.external_ids, EXTERNAL_ID_SEPARATORS)),
         degrees(details.latitude_e7),
         degrees(details.longitude_e7),
-        optional(details.time_zone),
+        optional(details.time_zone.as_deref().map(explicit_time_zone)),
         optional(details.language),
         optional(details.currency),
     ])

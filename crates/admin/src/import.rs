@@ -42,6 +42,8 @@ pub use self::recognising::columns::Column;
 pub(crate) use self::recognising::columns::WEEKLY_HOURS;
 pub use self::recognising::dates::DateOrder;
 pub use self::recognising::kind::ImportKind;
-pub use self::recognising::layout::{Deferral, LabelOptions, Layout, SyncOptions, UserOptions};
+pub use self::recognising::layout::{
+    Deferral, HiddenRows, LabelOptions, Layout, SyncOptions, UserOptions,
+};
 pub use self::recognising::providers::Provider;
 pub use self::recognising::syntax::OptionSyntax;

@@ -1,16 +1,18 @@
 //! Recognises a store's time zone, language and currency as people and other systems write them.
 //!
-//! The policy accepts any short text for these settings, so a value that is not recognised is a
-//! reason for a warning, not an error.
+//! The policy refuses an unknown time zone. It accepts any short text as a language or a currency,
+//! so one that is not recognised is a reason for a warning.
 
 mod codes;
 
+use std::str::FromStr;
 use std::sync::Arc;
 
 use bailiwick_policy::command::{Field, StoreRow};
-use bailiwick_policy::condition::intended_zone;
+use bailiwick_policy::condition::check_time_zone;
 use bailiwick_policy::name::abbreviate;
 use bailiwick_policy::object::StoreDetails;
+use serde::{Deserialize, Serialize};
 
 /// A regional setting of a store.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -41,16 +43,14 @@ impl Setting {
         }
     }
 
-    /// The warning for a value that is not recognised.
-    pub fn warning(self, text: &str) -> String {
+    /// The warning for a value that is not recognised, unless the policy refuses it.
+    pub fn warning(self, text: &str) -> Option<String> {
         let expected = match self {
-            Self::TimeZone => "an IANA time zone, such as `Europe/London`",
+            Self::TimeZone => return None,
             Self::Language => "a BCP 47 language tag, such as `en-GB`",
             Self::Currency => "an ISO 4217 currency code, such as `GBP`",
         };
-        let intended = intended_zone(text).filter(|_| self == Self::TimeZone);
-        let hint = intended.map(|zone| format!(": did you mean `{zone}`?")).unwrap_or_default();
-        format!("`{}` is not {expected}, and is stored as written{hint}", abbreviate(text))
+        Some(format!("`{}` is not {expected}, and is stored as written", abbreviate(text)))
     }
 
     /// The setting's field in a row.
@@ -72,6 +72,32 @@ impl Setting {
     }
 }
 
+/// The time zone that a name in a file stands for, written as `EST=America/New_York`.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct TimeZoneAlias {
+    name: String,
+    zone: String,
+}
+
+impl TimeZoneAlias {
+    pub(crate) fn zone_of(&self, text: &str) -> Option<&str> {
+        self.name.eq_ignore_ascii_case(text.trim()).then_some(&self.zone)
+    }
+}
+
+impl FromStr for TimeZoneAlias {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let Some((name, zone)) = text.rsplit_once('=') else {
+            return Err("expected NAME=ZONE, such as `EST=America/New_York`".to_owned());
+        };
+        let zone = time_zone(zone.trim()).unwrap_or_else(|| zone.to_owned());
+        check_time_zone(&zone)?;
+        Ok(Self { name: name.trim().to_owned(), zone })
+    }
+}
+
 /// Normalises the settings of one store, except those that it already has in this spelling.
 /// Returns a warning for each value that is not recognised.
 pub fn normalize_store(row: &mut StoreRow, current: Option<&StoreDetails>) -> Vec<String> {
@@ -83,7 +109,7 @@ pub fn normalize_store(row: &mut StoreRow, current: Option<&StoreDetails>) -> Ve
         }
         match setting.normalize(value) {
             Some(standard) => *value = standard.into(),
-            None => warnings.push(setting.warning(value)),
+            None => warnings.extend(setting.warning(value)),
         }
     }
     warnings

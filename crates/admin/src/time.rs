@@ -1,7 +1,8 @@
 //! The grammar of dates and times in flags, forms and filters.
 //!
 //! A time is a duration, or a day with an optional clock time and time zone. The zone `local` is
-//! that of the stores concerned. Clients resolve times, and send only instants.
+//! that of the stores concerned, and is the default except in reports about the past. Clients
+//! resolve times, and send only instants.
 
 mod days;
 mod parts;

@@ -4,7 +4,7 @@
 pub mod attachments;
 pub mod built_ins;
 pub mod group_sets;
-pub(crate) mod instants;
+pub mod instants;
 pub mod machine;
 pub mod names;
 pub(crate) mod read;

@@ -47,7 +47,9 @@ use bailiwick_admin::time;
 
 pub use self::commands::{deferred, schedules};
 pub use self::context::list_all;
-pub use self::context::{attachments, built_ins, group_sets, machine, names, rows, versions};
+pub use self::context::{
+    attachments, built_ins, group_sets, instants, machine, names, rows, versions,
+};
 pub use self::files::import;
 pub use self::grammar::help::presented;
 pub use self::grammar::invocation;

@@ -3,8 +3,9 @@
 
 mod days;
 
-use jiff::SignedDuration;
 use jiff::civil::Date;
+use jiff::tz::{Offset, TimeZoneDatabase};
+use jiff::{SignedDuration, Timestamp};
 
 pub use self::days::{describe_day, describe_end};
 use crate::ids::Tick;
@@ -83,6 +84,15 @@ pub fn parse_until(text: &str) -> Result<Moment, String> {
 /// Like [`parse_past`], but a date without a time means the end of that day.
 pub fn parse_past_until(text: &str) -> Result<Moment, String> {
     parse_past(text).map(|moment| end_of_day(text, moment))
+}
+
+/// The instant at which the clocks of a time zone show what those of UTC show at `in_utc`. `None`
+/// if the zone is unknown, or the instant is out of range.
+pub fn same_clock_time(in_utc: Tick, zone: &str) -> Option<Tick> {
+    let clock =
+        Offset::UTC.to_datetime(Timestamp::from_millisecond(in_utc.0.try_into().ok()?).ok()?);
+    let instant = TimeZoneDatabase::bundled().get(zone).ok()?.to_timestamp(clock).ok()?;
+    instant.as_millisecond().try_into().ok().map(Tick)
 }
 
 /// The end of the day if `text` is a date without a time, else the moment as it is.

@@ -251,6 +251,7 @@ codes! {
         FollowerInvalid = "follower_invalid",
         HoursInvalid = "hours_invalid",
         HoursUnknown = "hours_unknown",
+        TimeZoneInvalid = "time_zone_invalid",
         IdTokenUsed = "id_token_used",
         IdempotencyKeyReused = "idempotency_key_reused",
         IdentifierRetired = "identifier_retired",

@@ -1,5 +1,6 @@
 //! Zones, concepts, stores and tills (AG-37, AG-38, AG-40).
 
+pub(crate) mod time_zones;
 pub(crate) mod warnings;
 
 use std::collections::BTreeSet;

@@ -38,6 +38,8 @@ pub(super) fn apply(
         "the policy has changed since the differences were computed: compute them again",
     )?;
 
+    super::places::time_zones::check_changes(draft.state, current, changes)?;
+
     let created_tills = created_tills(changes);
     put(draft, changes, |removed| retires_id(removed, &created_tills));
     limits::files::keep_derived(draft, current, changes)?;

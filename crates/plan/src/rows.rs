@@ -18,6 +18,7 @@ use bailiwick_model::path;
 use bailiwick_model::state::{OrgState, State};
 
 pub(super) use self::tree_row::TreeRow;
+use crate::places::time_zones;
 
 /// A fault in a row.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -67,7 +68,7 @@ pub(super) fn faults_of(state: &State, command: &Command) -> Vec<RowFault> {
     match command {
         Command::PutZones { mode, rows, .. } => tree_faults(org, *mode, rows, Blame::FirstRow),
         Command::PutConcepts { mode, rows, .. } => tree_faults(org, *mode, rows, Blame::FirstRow),
-        Command::PutStores { mode, rows, .. } => store_faults(org, *mode, rows),
+        Command::PutStores { mode, rows, .. } => store_faults(state, org, *mode, rows),
         Command::PutTills { mode, rows, .. } => till_faults(org, *mode, rows),
         Command::PutEndpoints { mode, rows, .. } => endpoint_faults(state, org, *mode, rows),
         Command::PutAllocations { rows, .. } => allocation_faults(org, rows),
@@ -305,7 +306,7 @@ impl<K: Ord + Clone + std::fmt::Display> Tree<K> {
     }
 }
 
-fn store_faults(org: &OrgState, mode: PutMode, rows: &[StoreRow]) -> Vec<RowFault> {
+fn store_faults(state: &State, org: &OrgState, mode: PutMode, rows: &[StoreRow]) -> Vec<RowFault> {
     let kind = RowKind {
         noun: "store",
         column: "code",
@@ -328,6 +329,11 @@ fn store_faults(org: &OrgState, mode: PutMode, rows: &[StoreRow]) -> Vec<RowFaul
         faults.check_name(index, &what, row.name.as_ref(), present.map(|store| &store.name));
         check_store_parents(org, present, index, row, &mut faults);
         check_store_details(index, row, &mut faults);
+        if let Some(zone) = row.time_zone.value()
+            && let Err(cause) = time_zones::check(state, org, &row.code, zone)
+        {
+            faults.add(index, "time_zone", RejectionCode::TimeZoneInvalid, cause);
+        }
     }
     faults.0
 }

@@ -86,7 +86,6 @@ fn of_changes(before: &State, after: &State, changes: &[Delta], actor: &Actor) -
     all.extend(issuer_options::warnings(before, after, changes));
 
     let Some(org) = Transition::of_changes(before, after, changes) else { return all };
-    all.extend(periods::warn_of_utc_dates(org, written));
     all.extend(groups::invalid_cell_warnings(org.old, org.new, changes));
     all.extend(groups::warn_of_cleared_default(org.old, org.new));
     all.extend(groups::warn_of_stores_without_group(after, org.new, changes));
@@ -100,7 +99,6 @@ fn of_changes(before: &State, after: &State, changes: &[Delta], actor: &Actor) -
     all.extend(sign_in_risks::warnings(org, changes));
     all.extend(placed_memberships::warn_of_idle_places(org, changes));
     all.extend(placed_memberships::warnings(org, changes, actor));
-    all.extend(places::warnings::of_fixed_time_zones(org, changes));
     all.extend(places::warnings::of_divided_users(before, org, changes, actor));
     all
 }

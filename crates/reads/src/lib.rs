@@ -42,6 +42,7 @@ mod tenures;
 mod test_checks;
 #[cfg(test)]
 mod testing;
+mod time_zones;
 pub mod usage;
 pub mod watch;
 

@@ -26,17 +26,20 @@ pub use hours::HoursPart;
 pub use limits::LimitsPart;
 pub use parts::*;
 pub use rules::RulePart;
+pub use times::FileTime;
 
 mod attachments;
 mod convert;
 mod hours;
 mod issuers;
 mod limits;
+mod local_times;
 mod memberships;
 mod objects;
 mod parts;
 mod rules;
 mod temporary_places;
+mod times;
 
 /// An error in a document: where it is, and what is wrong.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -160,7 +163,9 @@ impl Document {
             hours::forget_pruned_places(&file, &mut present);
         }
 
-        Self::complete(Some(file), Some(&present), prune)
+        let mut document = Self::complete(Some(file), Some(&present), prune)?;
+        document.resolve_local_times(org, present)?;
+        Ok(document)
     }
 
     /// Returns the changes that give an org the policy of this document. Their order allows cutting

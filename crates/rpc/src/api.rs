@@ -36,6 +36,7 @@ pub use rights::*;
 pub use rules::*;
 pub use schedules::*;
 pub use sign_in::*;
+pub use time_zones::*;
 pub use usage::*;
 pub use versions::*;
 
@@ -60,6 +61,7 @@ mod rights;
 mod rules;
 mod schedules;
 mod sign_in;
+mod time_zones;
 mod usage;
 mod versions;
 

@@ -79,6 +79,7 @@ macro_rules! with_calls {
                 "summaries": SummariesRequest => SummariesReply,
                 "tenures": TenuresRequest => TenuresReply,
                 "test_checks": TestChecksRequest => TestChecksReply,
+                "time_zones": TimeZonesRequest => TimeZonesReply,
                 "undelivered": UndeliveredRequest => FollowersReply,
                 "usage": UsageRequest => UsageReply,
                 "what_can": WhatCanRequest => WhatCanReply,

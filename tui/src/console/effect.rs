@@ -16,8 +16,8 @@ use bailiwick_rpc::api::{
     OutcomeReply, OverviewReply, OverviewRequest, PlacedMemberFilter, PlacedMemberRow,
     PreviewReply, PreviewRequest, ReviewReply, ReviewRequest, ReviewsReply, ReviewsRequest,
     RevisionAtReply, RevisionAtRequest, RightsRequest, RowsReply, RowsRequest, RuleFilter,
-    SchedulesReply, SchedulesRequest, SubmitRequest, UsageReply, UsageRequest, VersionReport,
-    WatchReply, WatchRequest, WhoAmI, WhoCanReply, WhoCanRequest,
+    SchedulesReply, SchedulesRequest, SubmitRequest, TimeZonesReply, TimeZonesRequest, UsageReply,
+    UsageRequest, VersionReport, WatchReply, WatchRequest, WhoAmI, WhoCanReply, WhoCanRequest,
 };
 use bailiwick_rpc::call::{
     ActionMatrixReply, ActionMatrixRequest, ActionsReply, ActionsRequest, DeferredPreviewReply,
@@ -102,6 +102,7 @@ pub enum Read {
     Schedules(SchedulesRequest),
     ScheduleObjects(ScheduleObjectsRequest),
     Abilities(AbilitiesRequest),
+    TimeZones(TimeZonesRequest),
     Overview(OverviewRequest),
     /// The entries of a directory on this machine; the current one if the path is empty.
     Directory(String),
@@ -161,6 +162,7 @@ pub enum Response {
     Schedules(SchedulesReply),
     ScheduleObjects(ScheduleObjectsReply),
     Abilities(Box<AbilitiesReply>),
+    TimeZones(TimeZonesReply),
     Overview(Box<OverviewReply>),
     /// Sorted file names. The name of a directory ends with a slash.
     Directory(Vec<String>),

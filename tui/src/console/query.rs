@@ -18,7 +18,7 @@ use super::model::Model;
 use super::screen::View;
 use super::screens::home::CHANGES_MAX;
 use super::screens::{matrices, records};
-use super::stage::together;
+use super::stage::{schedule, together};
 use super::widgets::table::{Cell, first_shown, natural};
 use super::widgets::{dialog, picker};
 use super::{abilities, built_ins, command_line, lookup, names};
@@ -57,6 +57,8 @@ pub enum QueryKey {
     /// The org that the console shows, or the first one.
     Org,
     Abilities,
+    /// Those of the stores that the change in the schedule form concerns.
+    TimeZones,
     Status,
     Watch,
     Zones,
@@ -342,6 +344,7 @@ pub fn sync(model: &mut Model, effects: &mut Effects) {
 
     let mut queries = screen_queries.unwrap_or_default();
     queries.extend(dialog::queries(model));
+    queries.extend(schedule::query(model));
     model.shown = shown_keys(model, &queries);
 
     for query in queries.into_iter().chain(common_queries(model)) {

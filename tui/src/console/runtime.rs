@@ -464,6 +464,9 @@ pub async fn request(api: &dyn Api, read: Read) -> Result<Response, CallError> {
         }
         Read::Directories(request) => api.call(request).await.map(Response::Directories),
         Read::Schedules(request) => api.call(request).await.map(Response::Schedules),
+        Read::TimeZones(request) => {
+            crate::cli::instants::time_zones(api, request).await.map(Response::TimeZones)
+        }
         Read::Abilities(request) => api.call(request).await.map(Box::new).map(Response::Abilities),
         Read::Overview(request) => {
             built_ins.call(api, request).await.map(Box::new).map(Response::Overview)

@@ -94,8 +94,8 @@ pub async fn read(
     // Compare the rows with the state. Each step ignores the kinds of file that it is not for.
     openapi::keep_existing_settings(reader, org, &mut file, &layout.openapi).await?;
     openings::check_groups(reader, org, &file.openings, &file.lines, &mut file.errors).await?;
-    file.hours.compare(reader, org).await?;
-    locales::normalize(reader, org, &mut file).await?;
+    file.hours.compare(reader, org, &mut file.errors).await?;
+    locales::normalize(reader, org, &mut file, &layout.time_zone_aliases).await?;
     users::resolve(reader, org, &mut file, layout).await?;
     if let Rows::Allocations(rows) = &file.rows {
         let errors = allocations::check_inherited(reader, org, rows, &file.lines).await?;

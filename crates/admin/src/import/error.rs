@@ -76,6 +76,8 @@ pub enum RowErrorCode {
     InvalidWorkbook,
     /// The sheet to read is missing or ambiguous.
     InvalidSheet,
+    /// The sheet has hidden rows, and the caller has not said what they mean.
+    HiddenRows,
     InvalidEncoding,
     InvalidQuote,
     /// The header is missing, lacks a column, or has one twice.
@@ -107,6 +109,7 @@ impl RowErrorCode {
             Self::TooLarge => "file_too_large",
             Self::InvalidWorkbook => "invalid_workbook",
             Self::InvalidSheet => "invalid_sheet",
+            Self::HiddenRows => "hidden_rows",
             Self::InvalidEncoding => "invalid_encoding",
             Self::InvalidQuote => "invalid_quote",
             Self::InvalidHeader => "invalid_header",

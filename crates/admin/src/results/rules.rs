@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use bailiwick_policy::ids::Revision;
 use bailiwick_policy::model::access_rule::AccessRule;
-use bailiwick_policy::model::hours::{Hours, Opening};
+use bailiwick_policy::model::hours::Hours;
 use bailiwick_policy::model::local_limits::{LocalLimit, LocalLimits};
 use bailiwick_policy::object::Object;
 use bailiwick_policy::place::Place;
@@ -159,10 +159,7 @@ impl From<&Hours> for HoursRecord {
         Self {
             place: hours.place.to_string(),
             date: hours.opening.date().map(|date| date.to_string()),
-            open: match &hours.opening {
-                Opening::Weekly(windows) => texts(windows),
-                Opening::Dated { windows, .. } => texts(windows),
-            },
+            open: hours.opening.written(),
         }
     }
 }

@@ -10,7 +10,9 @@ use bailiwick_policy::name::abbreviate;
 use bailiwick_policy::schedule::{NewSchedule, ScheduleCommand};
 use jiff::tz::TimeZone;
 
-use crate::time::{Direction, Parts, Zone, no_stores, timestamp};
+use crate::time::{
+    Direction, Parts, StoreZones, Zone, is_local, no_stores, timestamp, without_local,
+};
 
 const SECOND_MS: u64 = 1_000;
 const MINUTE_MS: u64 = 60 * SECOND_MS;
@@ -47,8 +49,39 @@ impl Due {
         default_zone: Option<&str>,
         now: Tick,
     ) -> Result<Self, DueError> {
+        let zone = choose_zone(Parts::split(text), zone, default_zone)?;
+        Self::in_zone(text, zone, now)
+    }
+
+    /// Whether a time is in the time zone of the stores concerned.
+    pub fn depends_on_stores(text: &str) -> bool {
+        is_local(text) || Parts::split(text).lacks_zone()
+    }
+
+    /// Parses a time that depends on some stores. If none has a time zone, `local` is UTC, and a
+    /// time without a zone is in `default_zone`.
+    pub fn at_stores(
+        text: &str,
+        stores: &StoreZones,
+        default_zone: Option<&str>,
+        now: Tick,
+    ) -> Result<Self, DueError> {
+        let time = without_local(text);
+        let in_zone = |zone: &TimeZone| Self::in_zone(time, Some(zone.clone()), now);
+
+        // An invalid time is reported below, as such.
+        stores
+            .resolve(time, |zone| Ok(in_zone(zone).ok().map(|due| due.at)))
+            .map_err(DueError::Time)?;
+        match stores.first() {
+            Some(zone) => in_zone(zone),
+            None if is_local(text) => in_zone(&TimeZone::UTC),
+            None => Self::parse(time, None, default_zone, now),
+        }
+    }
+
+    fn in_zone(text: &str, zone: Option<TimeZone>, now: Tick) -> Result<Self, DueError> {
         let parts = Parts::split(text);
-        let zone = choose_zone(parts, zone, default_zone)?;
         let (at, note) = match parts.duration_ms {
             Some(_) if text.trim().ends_with("ago") => return Err(DueError::Time(parts.invalid())),
             Some(ms) => (Tick(now.0.saturating_add(ms)), None),

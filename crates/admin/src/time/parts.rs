@@ -59,6 +59,11 @@ impl<'a> Parts<'a> {
         self.zone.map(str::parse).transpose()
     }
 
+    /// Whether this is a day or a time that names neither a time zone nor an offset.
+    pub fn lacks_zone(&self) -> bool {
+        self.zone.is_none() && self.offset.is_none() && self.duration_ms.is_none()
+    }
+
     /// The day, in the calendar of the written offset or else of `zone`.
     pub fn date(&self, zone: &TimeZone, now: Tick, direction: Direction) -> Result<Date, String> {
         let now = timestamp(now).ok_or_else(|| self.invalid())?;

@@ -73,8 +73,22 @@ impl TimeSpec {
 
     /// Whether the text is a day or a time that names neither a time zone nor an offset.
     pub fn lacks_zone(&self) -> bool {
-        let parts = Parts::split(&self.text);
-        self.zone.is_none() && parts.offset.is_none() && parts.duration_ms.is_none()
+        self.zone.is_none() && Parts::split(&self.text).lacks_zone()
+    }
+
+    /// Whether the time is in the time zone of the stores concerned.
+    pub fn depends_on_stores(&self) -> bool {
+        self.is_local() || (self.looks_ahead() && self.lacks_zone())
+    }
+
+    /// The same time, in UTC if it names no time zone.
+    pub fn or_in_utc(&self) -> Self {
+        let zone = if self.lacks_zone() { Some(Zone::UTC) } else { self.zone.clone() };
+        Self { zone, ..self.clone() }
+    }
+
+    pub(super) fn looks_ahead(&self) -> bool {
+        self.direction == Direction::Future
     }
 
     /// Whether the time is over in every time zone that it can be in.
@@ -93,7 +107,9 @@ impl TimeSpec {
 
     /// The instant. `zone` applies if the text says `local`, or names no time zone.
     pub fn resolve(&self, now: Tick, zone: &TimeZone) -> Result<Tick, String> {
-        if let Some(plain) = self.plain.filter(|_| *zone == TimeZone::UTC) {
+        // People write a day in the last year for "never", which other zones may not have.
+        let is_never = self.text.starts_with("9999-");
+        if let Some(plain) = self.plain.filter(|_| *zone == TimeZone::UTC || is_never) {
             return Ok(plain.from(now));
         }
 

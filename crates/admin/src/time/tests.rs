@@ -73,6 +73,28 @@ fn a_last_day_ends_at_midnight_in_its_time_zone() {
     assert!(parse_until("friday local").unwrap().in_utc(NOW).is_err());
 }
 
+fn stores(zones: &[&str]) -> StoreZones {
+    let zones = zones.iter().map(|zone| (*zone).to_owned()).collect();
+    (&bailiwick_rpc::api::TimeZonesReply { zones, is_hidden: false }).into()
+}
+
+#[test]
+fn a_day_needs_a_time_zone_only_where_the_stores_disagree_about_the_future() {
+    let end = |zones: &[&str], text| stores(zones).instant(&parse_until(text)?, NOW).map(moment);
+    let apart = ["America/Los_Angeles", "Pacific/Auckland"];
+
+    for (zones, text, expected) in [
+        (&[][..], "2027-06-30", "2027-07-01T00:00:00Z"),
+        (&["Europe/Berlin", "Europe/Paris"][..], "2027-06-30", "2027-06-30T22:00:00Z"),
+        (&apart[..], "2020-06-30", "2020-07-01T00:00:00Z"),
+        (&apart[..], "9999-12-31", "9999-12-31T23:59:59Z"),
+    ] {
+        assert_eq!(end(zones, text).as_deref(), Ok(expected), "{text}");
+    }
+    let refusal = end(&apart, "2027-06-30").unwrap_err();
+    assert!(refusal.contains("`2027-06-30 America/Los_Angeles` or `2027-06-30 UTC`"), "{refusal}");
+}
+
 proptest! {
     #[test]
     fn released_spellings_keep_their_instants(

@@ -4,10 +4,15 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
 
+use bailiwick_policy::ids::Tick;
 use bailiwick_policy::name::abbreviate;
 use bailiwick_policy::object::Store;
+use bailiwick_rpc::api::TimeZonesReply;
 use jiff::tz::TimeZone;
 use serde::{Deserialize, Serialize};
+
+use super::period::without_local;
+use super::spec::TimeSpec;
 
 /// Stands for the time zone of the stores concerned.
 pub const LOCAL: &str = "local";
@@ -68,33 +73,65 @@ impl From<Zone> for String {
     }
 }
 
-/// The time zones of some stores. Stores without a valid one are in UTC.
+/// The time zones of the stores that a time concerns. Stores without a valid one do not count, and
+/// if no store has one, the time is in UTC.
 #[derive(Clone, Debug, Default)]
 pub struct StoreZones {
     by_name: BTreeMap<String, TimeZone>,
-    /// Whether one of the stores has no valid time zone.
-    pub assumes_utc: bool,
+    has_stores: bool,
+    /// Whether the zones depend on stores that the caller may not see.
+    is_hidden: bool,
 }
 
 impl StoreZones {
     pub fn add(&mut self, store: &Store) {
-        let name = store.details.as_ref().and_then(|details| details.time_zone.as_deref());
-        let zone = name.and_then(|name| TimeZone::get(name).ok());
-        self.assumes_utc |= zone.is_none();
+        self.has_stores = true;
+        if let Some(name) = store.details.as_ref().and_then(|it| it.time_zone.as_deref()) {
+            self.add_name(name);
+        }
+    }
 
-        let zone = zone.unwrap_or(TimeZone::UTC);
-        self.by_name.entry(zone.iana_name().unwrap_or("UTC").to_owned()).or_insert(zone);
+    fn add_name(&mut self, name: &str) {
+        if let Ok(zone) = TimeZone::get(name) {
+            self.by_name.entry(zone.iana_name().unwrap_or("UTC").to_owned()).or_insert(zone);
+        }
     }
 
     pub fn names(&self) -> impl Iterator<Item = &str> {
         self.by_name.keys().map(String::as_str)
     }
 
-    /// Resolves a time in each of the zones, and fails unless they agree.
+    pub(crate) fn first(&self) -> Option<&TimeZone> {
+        self.by_name.values().next()
+    }
+
+    /// Whether stores were added, and none has a time zone.
+    pub(crate) fn assumes_utc(&self) -> bool {
+        self.has_stores && self.by_name.is_empty()
+    }
+
+    /// The instant of a time at these stores.
+    pub fn instant(&self, time: &TimeSpec, now: Tick) -> Result<Tick, String> {
+        match self.resolve(time.as_str(), |zone| time.resolve(now, zone)) {
+            // The hour at which a period began or ended makes no difference once it is over.
+            Err(_) if time.looks_ahead() && time.has_passed(now) => {
+                time.resolve(now, &TimeZone::UTC)
+            }
+            resolved => resolved,
+        }
+    }
+
+    /// Resolves the time `text` in each of the zones, and fails unless they agree.
     pub fn resolve<T: PartialEq>(
         &self,
+        text: &str,
         resolve_in: impl Fn(&TimeZone) -> Result<T, String>,
     ) -> Result<T, String> {
+        if self.is_hidden {
+            let cause = "the time zone depends on stores that you cannot see";
+            return Err(format!("{cause}: {}", self.explicit_forms(text)));
+        }
+
         let mut zones = self.by_name.iter();
         let Some((first, zone)) = zones.next() else { return resolve_in(&TimeZone::UTC) };
 
@@ -102,12 +139,27 @@ impl StoreZones {
         for (other, zone) in zones {
             if resolve_in(zone)? != resolved {
                 return Err(format!(
-                    "the stores are in different time zones, such as {first} and {other}: name a \
-                     time zone instead of `{LOCAL}`, or make a separate change for each"
+                    "the stores concerned are in different time zones, such as {first} and \
+                     {other}: {}, or make a separate change for each",
+                    self.explicit_forms(text)
                 ));
             }
         }
         Ok(resolved)
+    }
+
+    fn explicit_forms(&self, text: &str) -> String {
+        let text = abbreviate(without_local(text));
+        let zone = self.names().find(|name| name.contains('/')).unwrap_or("Europe/London");
+        format!("add a time zone, as in `{text} {zone}` or `{text} UTC`")
+    }
+}
+
+impl From<&TimeZonesReply> for StoreZones {
+    fn from(reply: &TimeZonesReply) -> Self {
+        let mut zones = Self { is_hidden: reply.is_hidden, ..Self::default() };
+        reply.zones.iter().for_each(|name| zones.add_name(name));
+        zones
     }
 }
 

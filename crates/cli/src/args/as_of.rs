@@ -28,7 +28,7 @@ impl AsOf {
         };
 
         let resolve = |time: TimeSpec| match stores {
-            Some(zones) if time.is_local() => zones.resolve(|zone| time.resolve(now, zone)),
+            Some(zones) if time.is_local() => zones.instant(&time, now),
             _ => time.in_utc(now),
         };
         let start = resolve(parse_past(text)?)?;

@@ -18,8 +18,8 @@ pub struct Places {
 #[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
 pub struct When {
     /// Start of the assignment: a day (2027-03-26, 'next monday'), a day with a time, or a
-    /// duration from now (8h, 7d); add `local` for the store's time zone, or name one [default
-    /// zone: UTC]
+    /// duration from now (8h, 7d), optionally with a time zone [default zone: that of the stores
+    /// concerned]
     #[arg(long, value_name = "TIME", value_parser = parse_ahead)]
     pub from: Option<TimeSpec>,
     /// Expiry of the assignment, in the same formats as --from; a date includes that whole day

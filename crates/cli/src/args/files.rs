@@ -4,8 +4,10 @@ use std::path::{Path, PathBuf};
 
 use bailiwick_admin::import::openapi::{parse_path, parse_prefix};
 use bailiwick_admin::import::{
-    DateOrder, ImportKind, LabelOptions, Layout, Provider, SyncOptions, UserOptions, openapi,
+    DateOrder, HiddenRows, ImportKind, LabelOptions, Layout, Provider, SyncOptions, UserOptions,
+    openapi,
 };
+use bailiwick_admin::locale::TimeZoneAlias;
 use bailiwick_policy::ids::RequestId;
 use bailiwick_policy::selector::Selector;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
@@ -39,12 +41,17 @@ pub struct LayoutFlags {
     /// The sheet of a workbook to read [default: the only visible sheet with the required columns]
     #[arg(long, value_name = "NAME")]
     pub sheet: Option<String>,
+    /// What to do with a workbook's hidden and filtered rows; a sync refuses `skip`, and takes them
+    /// for missing only with `deleted` [default: refuse the file]
+    #[arg(long, value_name = "ACTION", value_parser = hidden_rows_parser())]
+    pub hidden_rows: Option<HiddenRows>,
 }
 
 impl From<&LayoutFlags> for Layout {
     fn from(flags: &LayoutFlags) -> Self {
-        let LayoutFlags { maps, ignored, defaults, delimiter, encoding, sheet } = flags.clone();
-        Self { maps, ignored, defaults, delimiter, encoding, sheet, ..Self::default() }
+        let LayoutFlags { maps, ignored, defaults, delimiter, encoding, sheet, hidden_rows } =
+            flags.clone();
+        Self { maps, ignored, defaults, delimiter, encoding, sheet, hidden_rows, ..Self::default() }
     }
 }
 
@@ -65,8 +72,7 @@ pub struct UserImportFlags {
     /// Users: read columns such as Store, Group and End date [default: if the file needs them]
     #[arg(long, conflicts_with = "resume")]
     pub staff_list: bool,
-    /// Users: the time zone of the dates, or `local` for each store's own [default: `local` with
-    /// --sync, otherwise UTC]
+    /// Users: the time zone of the dates, or `local` for each store's own [default: local]
     #[arg(long, value_name = "ZONE", conflicts_with = "resume")]
     pub time_zone: Option<Zone>,
     /// Users: make the file the truth about the people in it, and end their other jobs
@@ -139,6 +145,12 @@ impl From<&LabelFlags> for LabelOptions {
 fn provider_parser() -> impl TypedValueParser<Value = Provider> {
     PossibleValuesParser::new(Provider::ALL.map(Provider::name)).try_map(|name| {
         Provider::ALL.into_iter().find(|it| it.name() == name).ok_or("unknown provider")
+    })
+}
+
+fn hidden_rows_parser() -> impl TypedValueParser<Value = HiddenRows> {
+    PossibleValuesParser::new(HiddenRows::ALL.map(HiddenRows::name)).try_map(|name| {
+        HiddenRows::ALL.into_iter().find(|it| it.name() == name).ok_or("unknown action")
     })
 }
 
@@ -271,6 +283,9 @@ pub struct Import {
     /// Stores: read opening hours from a column for each day, such as Monday or `Mon hours`
     #[arg(long, conflicts_with = "resume")]
     pub daily_hours: bool,
+    /// Stores: the time zone that a name in the file means, as in EST=America/New_York (repeatable)
+    #[arg(long, value_name = "NAME=ZONE", conflicts_with = "resume")]
+    pub time_zone_alias: Vec<TimeZoneAlias>,
     /// The mapping of an OpenAPI document.
     #[command(flatten)]
     pub openapi: OpenApiFlags,
@@ -278,7 +293,7 @@ pub struct Import {
     #[arg(long)]
     pub dry_run: bool,
     /// Resume an interrupted import job
-    #[arg(long, value_name = "JOB", conflicts_with_all = ["dry_run", "maps", "ignored", "defaults", "delimiter", "encoding", "sheet", "errors"])]
+    #[arg(long, value_name = "JOB", conflicts_with_all = ["dry_run", "maps", "ignored", "defaults", "delimiter", "encoding", "sheet", "hidden_rows", "errors"])]
     pub resume: Option<RequestId>,
     /// Also write all validation errors to this file; the file is emptied if there are none
     #[arg(long, value_name = "FILE")]

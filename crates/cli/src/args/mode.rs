@@ -22,7 +22,7 @@ pub struct Mode {
     #[arg(long, global = true, value_name = "DURATION", value_parser = parse_lifetime)]
     pub propose_for: Option<Duration>,
     /// Schedule the change for a time such as `2026-12-31 24:00` or `friday 08:00 America/Chicago`,
-    /// or after a duration such as 2h [default time zone: this machine's]
+    /// or after a duration such as 2h [default time zone: that of the stores concerned]
     #[arg(long, global = true, value_name = "TIME")]
     pub when: Option<String>,
 }

@@ -174,7 +174,7 @@ pub struct StoreFields {
     /// Longitude in degrees east
     #[arg(long, value_name = "DEGREES", allow_hyphen_values = true)]
     pub longitude: Option<String>,
-    /// IANA time zone name
+    /// IANA time zone name, such as America/New_York
     #[arg(long, value_name = "NAME")]
     pub time_zone: Option<String>,
     /// BCP 47 language tag

@@ -37,7 +37,7 @@ pub struct Asked {
     #[arg(value_name = "QUESTION", required = true)]
     pub words: Vec<String>,
     /// Time at which opening hours and, except for `who-can`, the periods of rights are tested,
-    /// such as 'sunday 09:30 local' [default: now; for `who-can`, any time]
+    /// such as 'sunday 09:30' at the store [default: now; for `who-can`, any time]
     #[arg(long, value_name = "TIME")]
     pub time: Option<String>,
     /// Place of the action: a code, org, zone:CODE, concept:CODE, store:CODE or till:STORE/TILL

@@ -94,8 +94,8 @@ pub struct RuleLimits {
     /// Place at whose stores the rule does not apply; requests must then name a store (repeatable)
     #[arg(long = "except-place", value_name = "PLACE", value_delimiter = ',')]
     pub except: Vec<PlaceName>,
-    /// Start of the rule: a date (from 00:00 UTC), an RFC 3339 timestamp, or a duration from now
-    /// (8h, 7d)
+    /// Start of the rule: a day, a day with a time, or a duration from now (8h, 7d), optionally
+    /// with a time zone [default zone: that of the stores concerned]
     #[arg(long, value_name = "TIME", value_parser = parse_ahead)]
     pub from: Option<TimeSpec>,
     /// Expiry of the rule, in the same formats as --from; a date includes that whole day

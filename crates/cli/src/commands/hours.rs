@@ -3,12 +3,12 @@
 use bailiwick_admin::results::item::{ItemView, Related};
 use bailiwick_admin::results::rules::HoursList;
 use bailiwick_policy::command::Command;
-use bailiwick_policy::model::hours::{HoursCommand, Opening};
+use bailiwick_policy::condition::Date;
+use bailiwick_policy::model::hours::{HoursCommand, InvalidWindow, Opening, WrittenOpening};
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::place::{Place, PlaceLevel};
 use bailiwick_rpc::api::{At, HoursFilter};
 
-use super::values;
 use crate::args::{HoursVerb, PlaceName};
 use crate::context::{Context, read, rows};
 use crate::exit::CliError;
@@ -19,17 +19,14 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a HoursVerb) -> Actio
     match verb {
         // `--closed` stands for no windows.
         HoursVerb::Set { place, date, open, closed: _ } => Action::command(async move {
-            let opening = match *date {
-                Some(date) => {
-                    Opening::Dated { date, windows: values("--open", &spelled_out(open, ""))? }
-                }
-                None => Opening::Weekly(values("--open", &spelled_out(open, "Mon-Sun "))?),
-            };
+            let place = find_place(context, place).await?;
+            let opening = parse_opening(context, &place, *date, open).await?;
             command(context, place, HoursCommand::Set(opening)).await
         }),
-        HoursVerb::Remove { place, date } => {
-            Action::command(command(context, place, HoursCommand::Remove { date: *date }))
-        }
+        HoursVerb::Remove { place, date } => Action::command(async move {
+            let place = find_place(context, place).await?;
+            command(context, place, HoursCommand::Remove { date: *date }).await
+        }),
         HoursVerb::List { place, own } => Action::query(async {
             let filter = match context.names().optional_place(place.as_ref()).await? {
                 Some(place) if *own => HoursFilter::Own(place),
@@ -51,6 +48,29 @@ pub(super) async fn show_place(context: &Context<'_>, place: Place) -> Result<It
     Ok(ItemView { related: Some(Related::Hours { hours: HoursList::from(reply).hours }), ..view })
 }
 
+/// Parses the values of `--open`. Reads the stored hours only if the values are ambiguous.
+async fn parse_opening(
+    context: &Context<'_>,
+    place: &Place,
+    date: Option<Date>,
+    open: &[String],
+) -> Result<Opening, CliError> {
+    let to_usage = |window: InvalidWindow| CliError::Usage(format!("--open: {}", window.cause));
+    let texts = spelled_out(open, if date.is_some() { "" } else { "Mon-Sun " });
+    let written = WrittenOpening::parse(date, &texts).map_err(to_usage)?;
+
+    if written.ambiguity.is_some() {
+        let (org, filter) = (context.org().await?, HoursFilter::Own(place.clone()));
+        let stored = rows::read_all(context.api, &org, filter, context.at_for_change()).await?;
+        let wanted = written.opening.written();
+        let day = date.map(|date| date.to_string());
+        if HoursList::from(stored).hours.iter().any(|it| it.date == day && it.open == wanted) {
+            return Ok(written.opening);
+        }
+    }
+    written.accept(None).map_err(to_usage)
+}
+
 /// Accepts `24/7`, as an import does.
 fn spelled_out(windows: &[String], days: &str) -> Vec<String> {
     let spell =
@@ -58,12 +78,15 @@ fn spelled_out(windows: &[String], days: &str) -> Vec<String> {
     windows.iter().map(spell).collect()
 }
 
+async fn find_place(context: &Context<'_>, place: &PlaceName) -> Result<Place, CliError> {
+    context.names().place_among(place, &[PlaceLevel::Store, PlaceLevel::Zone]).await
+}
+
 async fn command(
     context: &Context<'_>,
-    place: &PlaceName,
+    place: Place,
     request: HoursCommand,
 ) -> Result<Command, CliError> {
-    let place = context.names().place_among(place, &[PlaceLevel::Store, PlaceLevel::Zone]).await?;
     Ok(Mutation::Hours { org: context.org().await?, place, request }.into_command())
 }
 

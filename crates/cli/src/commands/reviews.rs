@@ -57,6 +57,8 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a ReviewVerb) -> Acti
         ReviewVerb::Create { id, place, name, due } => Action::command(async move {
             let place = context.names().place(place).await?;
             let concerned = Concerned::at(std::slice::from_ref(&place));
+            // The due date changes nobody's access, so stores in several time zones may share it.
+            let due = due.as_ref().map(|due| due.or_in_utc());
             let due = context.instant("--due", due.as_ref(), &concerned).await?;
             let id = id.clone();
             let name = name.clone();

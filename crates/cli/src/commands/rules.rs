@@ -147,14 +147,14 @@ async fn limit(context: &Context<'_>, args: &LimitRule) -> Result<Command, CliEr
     command(context, &id, RuleCommand::Limit(request)).await
 }
 
-/// The rule's places after the edit. They are read only if a time is `local`.
+/// The rule's places after the edit. They are read only if a time depends on them.
 async fn concerned_by_edit(
     context: &Context<'_>,
     args: &EditRule,
     places: &[Place],
 ) -> Result<Concerned, CliError> {
     let RuleLimits { from, until, .. } = &args.limits;
-    if !places.is_empty() || !from.iter().chain(until).any(TimeSpec::is_local) {
+    if !places.is_empty() || !from.iter().chain(until).any(TimeSpec::depends_on_stores) {
         return Ok(Concerned::at(places));
     }
 

@@ -1,22 +1,24 @@
 //! Resolves the times in flags to instants, with the cluster's clock and the stores' time zones.
 
-use std::collections::BTreeSet;
-
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{ObjectId, OrgCode, Tick, UserId};
+use bailiwick_policy::limits::PAGE_ROWS_MAX;
 use bailiwick_policy::place::{Bounds, Place};
-use bailiwick_policy::report::list::{Item, List};
+use bailiwick_policy::report::list::{Anchor, Item, List, ListQuery};
+use bailiwick_rpc::api::{ApiError, At, TimeZonesReply, TimeZonesRequest};
 
+use crate::api::{Api, CallError};
 use crate::args::When;
-use crate::context::Context;
+use crate::context::built_ins::BuiltIns;
+use crate::context::{Context, list_all};
 use crate::exit::CliError;
 use crate::output::sentence;
 use crate::time::{StoreZones, TimeSpec};
 
-/// The stores whose time zone `local` means: those at the places, or else at the users' own places,
+/// The stores in whose time zone a time is: those at the places, or else at the users' own places,
 /// or else all.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Concerned {
+pub struct Concerned {
     pub places: Vec<Place>,
     pub users: Vec<UserId>,
 }
@@ -48,39 +50,19 @@ impl Concerned {
         concerned
     }
 
-    pub async fn places(&self, context: &Context<'_>) -> Result<BTreeSet<Place>, CliError> {
-        let mut places = BTreeSet::from_iter(self.places.iter().cloned());
-        if places.is_empty() {
-            for user in &self.users {
-                let id = ObjectId::User(context.org().await?, user.clone());
-                if let (Item::User { user }, _) =
-                    context.get_at(id, context.at_for_change()).await?
-                {
-                    places.extend(user.more().places.iter().cloned());
-                }
-            }
-        }
-        Ok(if places.is_empty() { BTreeSet::from([Place::Org]) } else { places })
+    pub fn request(&self, org: Option<OrgCode>, at: At) -> TimeZonesRequest {
+        TimeZonesRequest { org, places: self.places.clone(), users: self.users.clone(), at }
     }
 
-    pub async fn zones(&self, context: &Context<'_>) -> Result<StoreZones, CliError> {
-        let org = context.org().await?;
-
-        let mut zones = StoreZones::default();
-        for place in self.places(context).await? {
-            for item in stores_at(context, &org, place).await? {
-                if let Item::Store { store, .. } = item {
-                    zones.add(&store);
-                }
-            }
-        }
-        Ok(zones)
+    pub(crate) async fn zones(&self, context: &Context<'_>) -> Result<StoreZones, CliError> {
+        let request = self.request(Some(context.org().await?), context.at_for_change());
+        Ok(StoreZones::from(&time_zones(context.api, request).await?))
     }
 }
 
 impl Context<'_> {
     /// Resolves the value of a flag. Reads the clock and the stores only if it depends on them.
-    pub async fn instant(
+    pub(crate) async fn instant(
         &self,
         flag: &str,
         time: Option<&TimeSpec>,
@@ -91,12 +73,12 @@ impl Context<'_> {
         // In a scheduled change, a duration counts from the due time.
         let now = match (self.scheduling, time.plain()) {
             (Some(due), _) => due.at,
-            (None, Some(plain)) if !plain.is_length() => Tick(0),
+            (None, Some(plain)) if !plain.is_length() && !time.depends_on_stores() => Tick(0),
             (None, _) => self.now().await?,
         };
 
-        let instant = if time.is_local() {
-            concerned.zones(self).await?.resolve(|zone| time.resolve(now, zone))
+        let instant = if time.depends_on_stores() {
+            concerned.zones(self).await?.instant(time, now)
         } else {
             time.in_utc(now)
         };
@@ -104,7 +86,11 @@ impl Context<'_> {
     }
 
     /// The period in which an assignment is in force.
-    pub async fn bounds(&self, when: &When, concerned: &Concerned) -> Result<Bounds, CliError> {
+    pub(crate) async fn bounds(
+        &self,
+        when: &When,
+        concerned: &Concerned,
+    ) -> Result<Bounds, CliError> {
         Ok(Bounds {
             not_before: self.instant("--from", when.from.as_ref(), concerned).await?,
             not_after: self.instant("--until", when.until.as_ref(), concerned).await?,
@@ -112,20 +98,36 @@ impl Context<'_> {
     }
 }
 
-async fn stores_at(
-    context: &Context<'_>,
-    org: &OrgCode,
-    place: Place,
-) -> Result<Vec<Item>, CliError> {
-    let at = context.at_for_change();
-    let (zone, concept) = match place {
-        Place::Store(_) => return Ok(vec![context.get_at(place.id(org), at).await?.0]),
-        Place::Zone(zone) => (Some(zone), None),
-        Place::Concept(concept) => (None, Some(concept)),
-        Place::Org => (None, None),
-    };
+/// Reads the time zones of some stores.
+pub async fn time_zones(
+    api: &dyn Api,
+    request: TimeZonesRequest,
+) -> Result<TimeZonesReply, CallError> {
+    match api.call(request.clone()).await {
+        Err(CallError::Api(error)) if error.code == ApiError::UNSUPPORTED => {
+            time_zones_of_previous_release(api, request).await
+        }
+        result => result,
+    }
+}
 
-    let below = zone.is_some() || concept.is_some();
-    let list = List::Stores { zone, concept, group: None, active: None, below };
-    Ok(context.list_at(Some(org.clone()), list, "", None, at).await?.items)
+/// A node of 0.1.4 lacks the read. Unless the request names only stores, all visible stores count.
+async fn time_zones_of_previous_release(
+    api: &dyn Api,
+    TimeZonesRequest { org, places, at, .. }: TimeZonesRequest,
+) -> Result<TimeZonesReply, CallError> {
+    let list = List::Stores { zone: None, concept: None, group: None, active: None, below: false };
+    let query =
+        ListQuery { org, list, text: String::new(), anchor: Anchor::Start, limit: PAGE_ROWS_MAX };
+    let wants_all = places.is_empty() || places.iter().any(|it| !matches!(it, Place::Store(_)));
+
+    let mut zones = StoreZones::default();
+    for item in list_all(api, &query, None, &at, BuiltIns::All).await?.items {
+        if let Item::Store { store, .. } = item
+            && (wants_all || places.contains(&Place::Store(store.code.clone())))
+        {
+            zones.add(&store);
+        }
+    }
+    Ok(TimeZonesReply { zones: zones.names().map(str::to_owned).collect(), is_hidden: false })
 }

@@ -510,6 +510,7 @@ encode! {
         Place::Store(code) => format!("Store({code})"),
     };
     TimeSpec => |time| match time.plain() {
+        // A date is encoded by its reading in UTC, whatever the time zone of its stores is.
         Some(Moment::At(tick)) => format!("At(Tick({}))", tick.0),
         Some(Moment::Ahead(ms)) => format!("Ahead({ms})"),
         Some(Moment::Ago(ms)) => format!("Ago({ms})"),
@@ -579,7 +580,7 @@ encode! {
         with_list(assignment.encode(), "places", places)
     };
     // The text of a test or an action is its stored form, which is frozen too.
-    RuleTest => |test| test.to_string().encode();
+    RuleTest => |test| test.stored_text().encode();
     RuleAction => |action| action.to_string().encode();
     RuleLimits => |RuleLimits { tests, places, except, from, until }| record!("RuleLimits",
         "tests": tests, "places": places, "except": except, "from": from, "until": until);
@@ -595,9 +596,10 @@ encode! {
     };
     ColumnMapping => |ColumnMapping { ours, theirs }| record!("Mapping", "ours": ours, "theirs": theirs);
     ColumnDefault => |ColumnDefault { column, value }| record!("Default", "column": column, "value": value);
-    LayoutFlags => |LayoutFlags { maps, ignored, defaults, delimiter, encoding, sheet }| {
+    LayoutFlags => |LayoutFlags { maps, ignored, defaults, delimiter, encoding, sheet, hidden_rows }| {
         let record = record!("Layout", "maps": maps, "delimiter": delimiter, "encoding": encoding);
         let record = with_flag(record, "sheet", sheet);
+        let record = with_flag(record, "hidden_rows", &hidden_rows.map(|it| Literal(it.name())));
         let record = with_list(record, "ignored", ignored);
         with_list(record, "defaults", defaults)
     };

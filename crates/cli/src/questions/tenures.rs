@@ -50,7 +50,7 @@ pub(crate) async fn who_could(
     let now = context.now().await?;
     let period = if is_local(during) {
         let zones = Concerned::at_flag(request.context.place.as_deref()).zones(context).await?;
-        zones.resolve(|zone| parse_period(during, now, Some(zone)))
+        zones.resolve(during, |zone| parse_period(during, now, Some(zone)))
     } else {
         parse_period(during, now, None)
     };

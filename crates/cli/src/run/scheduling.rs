@@ -1,6 +1,6 @@
 //! `--when`: runs a subcommand in a context that turns its commands into schedules.
 
-use bailiwick_admin::schedule::{Due, DueError};
+use bailiwick_admin::schedule::Due;
 use bailiwick_policy::ids::Tick;
 
 use crate::args::{Common, Mode, Subcommand};
@@ -8,9 +8,9 @@ use crate::context::Context;
 use crate::context::instants::Concerned;
 use crate::context::machine::machine_zone;
 use crate::exit::{CliError, Exit};
+use crate::input::document::reads_stdin;
 use crate::output::out::Out;
 use crate::run::{self, as_of, dispatch};
-use crate::time::{is_local, without_local};
 use crate::write::action::{Action, Change};
 
 pub(super) async fn schedule(
@@ -62,23 +62,20 @@ async fn due(
     subcommand: &Subcommand,
     now: Tick,
 ) -> Result<Due, CliError> {
-    let to_usage = |error: DueError| CliError::Usage(format!("--when: {error}"));
-    if !is_local(when) {
-        return Due::parse(when, None, machine_zone().as_deref(), now).map_err(to_usage);
-    }
-
-    let when = without_local(when);
-    let zones = concerned(context, subcommand).await?.zones(context).await?;
-    let agreed = zones.resolve(|zone| {
-        let due = Due::parse(when, zone.iana_name(), Some("UTC"), now);
-        due.map(|due| due.at).map_err(|error| error.to_string())
-    });
-    agreed.map_err(DueError::Time).map_err(to_usage)?;
-    Due::parse(when, zones.names().next(), Some("UTC"), now).map_err(to_usage)
+    let machine = machine_zone();
+    let due = if Due::depends_on_stores(when) {
+        let stores = concerned(context, subcommand).await?.zones(context).await?;
+        Due::at_stores(when, &stores, machine.as_deref(), now)
+    } else {
+        Due::parse(when, None, machine.as_deref(), now)
+    };
+    due.map_err(|error| CliError::Usage(format!("--when: {error}")))
 }
 
 async fn concerned(context: &Context<'_>, subcommand: &Subcommand) -> Result<Concerned, CliError> {
-    if subcommand.as_import().is_some() {
+    // A file concerns all stores, and may be a pipe, which can be read only once.
+    let is_file = subcommand.as_import().is_some() || matches!(subcommand, Subcommand::Policy(_));
+    if is_file || reads_stdin(subcommand) {
         return Ok(Concerned::default());
     }
     let (plan, _) = dispatch::plan_of(context, subcommand).await?;

@@ -1,8 +1,9 @@
-//! Times in flags: the store's own day, and the warning about a day in UTC.
+//! Times in flags and files, which are those of the stores concerned.
 
-use super::access_rules::rules::{field, shop};
-use super::in_acme::done;
-use super::{Exit, shelled};
+use super::access_rules::rules::{field, shop, signed_in};
+use super::importing::import_options::{imported, refused};
+use super::in_acme::{done, run};
+use super::{Exit, assert_has, file, shelled};
 use crate::testing::Fake;
 
 const LEND: &str = "user-group members add Managers kim --place store:east-1";
@@ -18,7 +19,7 @@ fn chain() -> Fake {
 #[test]
 fn a_loan_ends_with_the_hosts_own_day() {
     let fake = chain();
-    let seen = done(&fake, &format!("{LEND} --until 'friday local'"));
+    let seen = done(&fake, &format!("{LEND} --until friday"));
     let end = "access ends on Sat 2023-11-18 00:00 America/Los_Angeles (2023-11-18T08:00:00Z)";
     assert!(seen.stderr.contains(end) && !seen.stderr.contains("local`"), "{}", seen.stderr);
 
@@ -26,43 +27,87 @@ fn a_loan_ends_with_the_hosts_own_day() {
                  resource.amount=5";
     done(&fake, "rule create any --group Managers --allow refund/issue");
     let at = |time: &str| shelled(&fake, &format!("{check} --time '{time}'")).exit;
-    assert_eq!([at("friday 23:59 local"), at("saturday local")], [Exit::Done, Exit::Denied]);
+    assert_eq!([at("friday 23:59"), at("saturday local")], [Exit::Done, Exit::Denied]);
 }
 
 #[test]
-fn a_utc_date_in_a_stores_day_is_warned_of_with_its_local_spelling() {
+fn a_day_is_refused_where_stores_differ_and_is_in_utc_where_none_has_a_time_zone() {
     let fake = chain();
-    let warnings =
-        field(&fake, &format!("{LEND} --from 2024-06-01 --until 2024-06-30"), "warnings");
-    for part in ["17:00 on 2024-05-31", "write `2024-06-01 local`", "write `2024-06-30 local`"] {
-        assert!(warnings.to_string().contains(part), "{warnings}");
-    }
-
-    let at_home =
-        field(&fake, "user-group members add Managers kim --until 2024-07-31", "warnings");
-    assert!(!at_home.to_string().contains("local"), "{at_home}");
-}
-
-#[test]
-fn local_is_refused_where_stores_differ_and_is_utc_without_a_time_zone() {
-    let fake = chain();
-    let both = format!("--org acme {LEND} --place store:north-7 --until '2024-06-30 local'");
-    let seen = shelled(&fake, &both);
+    let both = format!("{LEND} --place store:north-7");
+    let seen = run(&fake, &format!("{both} --until 2024-06-30"));
     assert_eq!(seen.exit, Exit::Usage);
-    assert!(seen.stderr.contains("America/Los_Angeles and Europe/London"), "{}", seen.stderr);
+    assert_has(&seen.stderr, "America/Los_Angeles and Europe/London");
+    assert_has(&seen.stderr, "`2024-06-30 UTC`");
 
-    let seen = done(
-        &fake,
-        "user-group members add Managers kim --place store:north-8 --until '2024-06-30 local'",
-    );
-    assert!(seen.stderr.contains("(2024-07-01T00:00:00Z)"), "{}", seen.stderr);
-    assert!(seen.stderr.contains("`local` means UTC there"), "{}", seen.stderr);
+    let without_zone = "user-group members add Managers kim --place store:north-8";
+    for line in
+        [format!("{both} --until '2024-06-30 UTC'"), format!("{without_zone} --until 2024-06-30")]
+    {
+        assert_has(&done(&fake, &line).stderr, "(2024-07-01T00:00:00Z)");
+    }
 }
 
 #[test]
-fn a_schedule_can_be_due_at_the_stores_own_time() {
-    let seen = done(&chain(), "--when '2023-12-01 22:00 local' store suspend east-1");
-    assert!(seen.stderr.contains("(2023-12-02T06:00:00Z"), "{}", seen.stderr);
+fn a_caller_who_sees_few_stores_gets_their_own_day_and_no_other_time_zone() {
+    for caller in ["max", "kim"] {
+        let fake = signed_in(chain(), caller);
+        let add = "user-group members add Managers kim --until 2024-06-30 --propose";
+        assert_has(&done(&fake, add).stderr, "(2024-06-30T23:00:00Z)");
+
+        for place in ["org", "store:east-1", "store:nowhere"] {
+            let seen = run(&fake, &format!("{add} --place {place}"));
+            assert!(seen.exit != Exit::Done && !seen.stderr.contains("Angeles"), "{}", seen.stderr);
+        }
+        let everywhere = run(&fake, &format!("{add} --place org"));
+        assert_has(&everywhere.stderr, "stores that you cannot see");
+    }
+}
+
+#[test]
+fn a_schedule_is_due_at_the_stores_own_time() {
+    let fake = chain();
+    let seen = done(&fake, "--when '2023-12-01 22:00' store suspend east-1");
+    assert_has(&seen.stderr, "(2023-12-02T06:00:00Z");
+
+    let seen = run(&fake, "--when '2023-12-01 22:00' user-group create Relief");
+    assert_has(&seen.stderr, "`2023-12-01 22:00 America/Los_Angeles`");
+}
+
+#[test]
+fn a_plain_import_reads_each_date_at_its_store() {
+    let fake = chain();
+    let row = |store| format!("id,Name,Store,Group,End date\nbo,Bo,{store},Cashiers,2024-06-30\n");
+
+    refused(&fake, "users", &row("org"), &["different time zones", "`--time-zone`"]);
+    imported(&fake, "users", &row("east-1"));
+    let check = "check user:bo refund/issue --place store:east-1 resource.amount=5 --time";
+    let at = |time: &str| run(&fake, &format!("{check} {time}")).exit;
+    assert_eq!(
+        [at("2024-07-01T06:59:00Z"), at("2024-07-01T07:00:00Z")],
+        [Exit::Done, Exit::Denied]
+    );
+}
+
+#[test]
+fn a_policy_file_reads_each_date_at_the_stores_that_it_leaves() {
+    let fake = chain();
+    let apply = |stores: &str, at: &str, until: &str| {
+        let rule = format!("{{group: managers, allow: sale/void, at: [{at}], until: {until}}}");
+        let text = format!("{stores}rules: {{void: {rule}}}");
+        run(&fake, &format!("policy apply {} --yes", file(&fake, "policy.yaml", &text)))
+    };
+    let end = || field(&fake, "rule show void", "until");
+
+    let opened = "stores: {kiwi: {name: Kiwi, details: {time_zone: Pacific/Auckland}}}\n";
+    assert_eq!(apply(opened, "'store:kiwi'", "2024-06-30").exit, Exit::Done);
+    assert_eq!(end(), "2024-06-30T12:00:00Z");
+    assert_has(&apply("", "org", "2024-06-30").stderr, "different time zones");
+
+    // The second file repeats what the first has stored.
+    for until in ["2024-06-30 UTC", "2024-06-30"] {
+        assert_eq!(apply("", "org", until).exit, Exit::Done, "{until}");
+        assert_eq!(end(), "2024-07-01T00:00:00Z");
+    }
 }
 
 #[test]

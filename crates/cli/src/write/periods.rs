@@ -11,16 +11,15 @@ use bailiwick_policy::model::local_limits::LimitCommand;
 use bailiwick_policy::model::memberships::Placement;
 use bailiwick_policy::moment::moment;
 use bailiwick_policy::mutation::Mutation;
-use bailiwick_policy::place::{Bounds, Place};
+use bailiwick_policy::place::Bounds;
 use bailiwick_policy::review::ReviewCommand;
 
 use crate::context::Context;
 use crate::context::instants::Concerned;
 use crate::context::machine::machine_zone;
-use crate::time::{LOCAL, StoreZones};
 
-/// The most users and stores whose time zones are read for these notes.
-const LOOKUPS_MAX: usize = 10;
+/// The most time zones in which a note gives a time.
+const ZONES_MAX: usize = 3;
 
 /// One line for each time in the commands.
 pub(crate) async fn notes(context: &Context<'_>, commands: &[Command]) -> Vec<String> {
@@ -29,9 +28,9 @@ pub(crate) async fn notes(context: &Context<'_>, commands: &[Command]) -> Vec<St
         return Vec::new();
     }
 
-    let stores = store_zones(context, commands).await.unwrap_or_default();
+    let stores = Concerned::by_commands(commands).zones(context).await.unwrap_or_default();
     let mut zones: Vec<String> = stores.names().map(str::to_owned).collect();
-    if zones.is_empty() || stores.assumes_utc {
+    if zones.is_empty() || zones.len() > ZONES_MAX {
         zones = vec![machine_zone().unwrap_or_default()];
     }
 
@@ -39,9 +38,6 @@ pub(crate) async fn notes(context: &Context<'_>, commands: &[Command]) -> Vec<St
     for (at, what) in times {
         let local: Vec<String> = zones.iter().map(|zone| local_time(at, Some(zone))).collect();
         notes.push(format!("{what} on {} ({})", local.join(" and "), moment(at)));
-    }
-    if stores.assumes_utc {
-        notes.push(format!("the store has no time zone, so `{LOCAL}` means UTC there"));
     }
     notes
 }
@@ -70,20 +66,6 @@ fn times(commands: &[Command]) -> BTreeSet<(Tick, &'static str)> {
         }
     }
     times
-}
-
-/// `None` unless the commands concern only a few stores.
-async fn store_zones(context: &Context<'_>, commands: &[Command]) -> Option<StoreZones> {
-    let concerned = Concerned::by_commands(commands);
-    if concerned.users.len() > LOOKUPS_MAX && concerned.places.is_empty() {
-        return None;
-    }
-
-    let places = Vec::from_iter(concerned.places(context).await.ok()?);
-    if places.len() > LOOKUPS_MAX || !places.iter().all(|it| matches!(it, Place::Store(_))) {
-        return None;
-    }
-    Concerned::at(&places).zones(context).await.ok()
 }
 
 fn bounds(mutation: &Mutation) -> Vec<Bounds> {

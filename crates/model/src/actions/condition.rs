@@ -31,7 +31,7 @@ pub use self::nested::{is_object, nested_properties, read_scalar};
 pub use self::parse::split_tests;
 pub use self::properties::{Properties, PropertyMap};
 pub use self::rule_test::{RuleTest, WrittenRuleTest};
-pub use self::time_zone::{fixed_offset_advice, intended_zone, is_time_zone};
+pub use self::time_zone::{check_time_zone, explicit_time_zone, fixed_offset_advice, is_time_zone};
 pub use self::window::{DayWindow, MinuteOfWeek, Window};
 pub use self::written::{Written, WrittenTest, is_foreign_subject, is_misleading, parse_all};
 use crate::limits::PROPERTY_BYTES_MAX;
@@ -186,6 +186,12 @@ impl Test {
     /// The released form, which differs from the displayed one in having no quotes around words.
     pub fn stored_text(&self) -> String {
         format!("{self:#}")
+    }
+
+    /// Fails if the test has times that were written in an ambiguous way.
+    fn check_times(&self) -> Result<(), String> {
+        let Self::Time(window) = self else { return Ok(()) };
+        window.hours().check_unambiguous().map_err(|why| format!("invalid test `{self:#}`: {why}"))
     }
 
     /// The property that the test reads. Of a pair, it is the left one.
@@ -384,7 +390,10 @@ impl fmt::Display for Test {
             }
             Self::Creator { is_subject: true } => f.write_str("creator = subject"),
             Self::Creator { is_subject: false } => f.write_str("creator != subject"),
-            Self::Time(window) => write!(f, "time in {window}"),
+            Self::Time(window) => {
+                f.write_str("time in ")?;
+                window.fmt(f)
+            }
             Self::Subject { property, is_subject: true } => write!(f, "{property} = subject"),
             Self::Subject { property, is_subject: false } => write!(f, "{property} != subject"),
             Self::Pair(left, comparison, right) => {

@@ -1,5 +1,7 @@
 //! Opening hours of stores, zones and the organisation, which the test `store is open` reads.
 
+mod written;
+
 use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::ops::Range;
@@ -7,6 +9,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+pub use self::written::{InvalidWindow, WrittenOpening};
 use crate::condition::{Date, DayWindow, LocalTime, Window};
 use crate::ids::{OrgCode, Tick};
 use crate::object::Meta;
@@ -57,7 +60,7 @@ impl Opening {
         }
     }
 
-    /// Describes what is valid in these hours, but probably a mistake.
+    /// Describes what is unusual in these hours. They do not record whether it was meant.
     pub fn flaws(&self) -> Vec<String> {
         match self {
             Self::Weekly(windows) => {
@@ -167,13 +170,12 @@ pub fn opens_beyond(own: &[&Arc<Hours>], other: &[&Arc<Hours>], from: Tick) -> b
 
 fn doubtful_closing(window: &impl Display, hours: DayWindow) -> Option<String> {
     let intended = hours.intended_closing_time()?;
-    Some(format!("`{window}` lasts until the next morning: did you mean {intended}?"))
+    Some(format!("`{window:#}` lasts until the next morning: did you mean {intended}?"))
 }
 
-/// Windows add up, although people often expect a later one to replace an earlier one.
 fn first_overlap(windows: &[Window]) -> Option<String> {
     windows.iter().enumerate().find_map(|(index, later)| {
-        let earlier = windows.iter().take(index).find(|it| it.overlaps_on_a_day(later))?;
+        let earlier = written::earlier_conflict(windows, index)?;
         Some(format!(
             "`{later}` overlaps `{earlier}`, and does not replace it: to give a day other hours, \
              omit that day from the first window"

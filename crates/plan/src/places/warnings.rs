@@ -1,38 +1,19 @@
-//! Warnings about what the change of a place means for its local time and for its staff.
+//! Warnings about what the change of a place means for its staff.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bailiwick_decide::authority::visibility::{Viewer, visible};
 use bailiwick_model::command::Actor;
-use bailiwick_model::condition::fixed_offset_advice;
 use bailiwick_model::ids::ObjectId;
-use bailiwick_model::object::{Delta, Object, User, UserType};
+use bailiwick_model::object::{Delta, User, UserType};
 use bailiwick_model::place::Place;
 use bailiwick_model::report::wording::counted;
 use bailiwick_model::state::{OrgState, State};
 
 use crate::invariants::Transition;
-use crate::objects::{list_items, list_names};
+use crate::objects::list_items;
 use crate::staff::exclusions::moved_places;
-
-/// Warns of the stores that get a time zone with a fixed offset.
-pub(crate) fn of_fixed_time_zones(org: Transition<'_>, changes: &[Delta]) -> Vec<Arc<str>> {
-    let mut by_zone: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-    for change in changes {
-        let Some(Object::Store(store)) = &change.after else { continue };
-        let code = store.code.as_str();
-        if let Some(zone) = org.new.time_zone(code).filter(|it| org.old.time_zone(code) != Some(it))
-        {
-            by_zone.entry(zone).or_default().push(code);
-        }
-    }
-
-    let warnings = by_zone.into_iter().filter_map(|(zone, stores)| {
-        Some(format!("{}, at {}", fixed_offset_advice(zone)?, list_names(&stores)).into())
-    });
-    warnings.collect()
-}
 
 /// Warns of the users whose places a move divides. An admin sees only users whose places all lie
 /// within their own, so neither the seller's nor the buyer's admins see these (UM-3).

@@ -2,7 +2,6 @@
 
 mod held;
 mod replaced;
-mod utc_dates;
 
 use bailiwick_model::moment::moment;
 use bailiwick_model::outcome::{Rejection, RejectionCode};
@@ -10,7 +9,6 @@ use bailiwick_model::place::Bounds;
 use bailiwick_model::temporary_places::lasts_for;
 
 pub(crate) use self::replaced::warnings;
-pub(crate) use self::utc_dates::warn_of_utc_dates;
 use crate::draft::Draft;
 
 /// Whether an assignment holds now or will hold later.

@@ -5,7 +5,7 @@ use bailiwick_fixtures::ac::create_scope;
 use bailiwick_fixtures::people::{put_users, user_row};
 use bailiwick_fixtures::proposals::{propose, two_owners};
 use bailiwick_fixtures::world::*;
-use bailiwick_policy::command::{Actor, Command, PutMode};
+use bailiwick_policy::command::{Actor, Command, Field, PutMode, StoreRow};
 use bailiwick_policy::limits::{PROPOSALS_MAX, REQUESTS_OF_USER_MAX};
 use bailiwick_policy::object::{CredentialKind, Object, User};
 use bailiwick_policy::outcome::{Code, Outcome, RejectionCode};
@@ -29,6 +29,13 @@ fn a_scope_may_imitate_another() {
     let imitation = create_scope("\u{43e}rder.order_read");
     let codes = rejections(World::acme(), &operator(), &imitation);
     assert_eq!(codes.map(|code| code.is_some()), [false, true]);
+}
+
+#[test]
+fn a_store_may_get_any_time_zone() {
+    let row = StoreRow { time_zone: Field::To("EST".into()), ..store_row("albany") };
+    let codes = rejections(World::acme(), &operator(), &put_stores(PutMode::Import, vec![row]));
+    assert_eq!(codes, [None, Some(RejectionCode::TimeZoneInvalid.into())]);
 }
 
 #[test]

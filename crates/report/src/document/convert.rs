@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use bailiwick_model::access::{Class, Grant, Level, Levels, Narrow};
 use bailiwick_model::action_table::Table;
+use bailiwick_model::condition::explicit_time_zone;
 use bailiwick_model::ids::*;
 use bailiwick_model::issuer::Issuer;
 use bailiwick_model::object::*;
@@ -26,7 +27,7 @@ pub(super) struct Difference<'a> {
     pub(super) before: &'a State,
     /// The state with all objects added so far. References and other spellings in the document are
     /// resolved with it.
-    after: State,
+    pub(super) after: State,
     pub(super) code: OrgCode,
     /// The ids of the document's objects, numbered in their order.
     pub(super) named: BTreeMap<ObjectId, usize>,
@@ -474,10 +475,28 @@ pub(super) fn store_part(org: &OrgState, store: &Store) -> StorePart {
         suspended: !store.active,
         group,
         observe,
-        details: store.details.as_deref().cloned(),
+        details: store.details.as_deref().map(|details| StoreDetails {
+            time_zone: details.time_zone.as_deref().map(|zone| explicit_time_zone(zone).into()),
+            ..details.clone()
+        }),
         labels: org.attachments.labels(&store.code).clone(),
         tills: tills.collect(),
     }
+}
+
+/// Converts the details of a store. A time zone that only repeats the export stays as it is stored.
+pub(super) fn store_details(
+    org: &OrgState,
+    code: &StoreCode,
+    part: &StorePart,
+) -> Option<StoreDetails> {
+    let mut details = part.details.clone().filter(|details| *details != StoreDetails::default())?;
+    if let Some(stored) = org.time_zone(code.as_str())
+        && details.time_zone.as_deref() == Some(explicit_time_zone(stored))
+    {
+        details.time_zone = Some(stored.into());
+    }
+    Some(details)
 }
 
 /// Returns the store that a document describes, if break-glass runs there. If the document gives

@@ -2,10 +2,9 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
-use std::str::FromStr;
 
 use bailiwick_model::condition::Date;
-use bailiwick_model::hours::{Hours, Opening};
+use bailiwick_model::hours::{Hours, Opening, WrittenOpening};
 use bailiwick_model::object::Meta;
 use bailiwick_model::place::Place;
 use bailiwick_model::state::OrgState;
@@ -47,8 +46,12 @@ struct Entry<'a> {
 impl Document {
     /// Sets hours in their order of precedence, and removes them in the reverse order. Between two
     /// batches, each day of a store then has either its old or its new hours.
-    pub(super) fn put_hours(&self, to: &mut Difference<'_>) -> Result<(), BadDocument> {
-        let mut entries = self.hours_entries()?;
+    pub(super) fn put_hours(
+        &self,
+        org: &OrgState,
+        to: &mut Difference<'_>,
+    ) -> Result<(), BadDocument> {
+        let mut entries = self.hours_entries(org)?;
         entries.sort_by_cached_key(|entry| (entry.date.is_none(), Reverse(to.depth(entry.place))));
 
         let mut removals = Vec::new();
@@ -69,11 +72,11 @@ impl Document {
         Ok(())
     }
 
-    fn hours_entries(&self) -> Result<Vec<Entry<'_>>, BadDocument> {
+    fn hours_entries(&self, org: &OrgState) -> Result<Vec<Entry<'_>>, BadDocument> {
         let mut entries = Vec::new();
         for (place, part) in &self.hours {
             for (day, windows) in &part.0 {
-                let entry = parse_entry(place, day, windows.as_deref());
+                let entry = parse_entry(org, place, day, windows.as_deref());
                 entries.push(entry.map_err(|error| error.within(format!("hours.{place}.{day}")))?);
             }
         }
@@ -84,10 +87,8 @@ impl Document {
 pub(super) fn hours_parts(org: &OrgState) -> BTreeMap<Place, HoursPart> {
     let mut parts: BTreeMap<Place, HoursPart> = BTreeMap::new();
     for hours in org.hours.values() {
-        let (day, windows) = match &hours.opening {
-            Opening::Weekly(windows) => (WEEKLY.to_owned(), format_windows(windows)),
-            Opening::Dated { date, windows } => (date.to_string(), format_windows(windows)),
-        };
+        let day = hours.opening.date().map_or_else(|| WEEKLY.to_owned(), |date| date.to_string());
+        let windows = hours.opening.written();
         parts.entry(hours.place.clone()).or_default().0.insert(day, Some(windows));
     }
     parts
@@ -103,6 +104,7 @@ pub(super) fn forget_pruned_places(file: &PolicyFile, present: &mut Document) {
 }
 
 fn parse_entry<'a>(
+    org: &OrgState,
     place: &'a Place,
     day: &str,
     windows: Option<&[String]>,
@@ -110,19 +112,8 @@ fn parse_entry<'a>(
     let date = (day != WEEKLY).then(|| day.parse::<Date>()).transpose();
     let date = date.map_err(|cause| bad("", format!("{cause}, or `{WEEKLY}`")))?;
 
-    let opening = match (date, windows) {
-        (_, None) => None,
-        (None, Some(texts)) => Some(Opening::Weekly(parse_windows(texts)?)),
-        (Some(date), Some(texts)) => Some(Opening::Dated { date, windows: parse_windows(texts)? }),
-    };
+    let stored = org.hours.get(&(place.clone(), date)).map(|hours| &hours.opening);
+    let opening = windows.map(|texts| WrittenOpening::parse(date, texts)?.accept(stored));
+    let opening = opening.transpose().map_err(|it| bad(it.index.to_string(), it.cause))?;
     Ok(Entry { place, date, opening })
-}
-
-fn parse_windows<W: FromStr<Err = String>>(texts: &[String]) -> Result<Vec<W>, BadDocument> {
-    let numbered = texts.iter().enumerate();
-    numbered.map(|(index, text)| text.parse().map_err(|why| bad(index.to_string(), why))).collect()
-}
-
-fn format_windows(windows: &[impl ToString]) -> Vec<String> {
-    windows.iter().map(ToString::to_string).collect()
 }

@@ -4,16 +4,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use bailiwick_model::condition::Decimal;
-use bailiwick_model::ids::{RuleId, Tick};
+use bailiwick_model::ids::RuleId;
 use bailiwick_model::local_limits::{LocalLimit, LocalLimits};
 use bailiwick_model::object::Meta;
-use bailiwick_model::place::{Bounds, Place};
+use bailiwick_model::place::Place;
 use bailiwick_model::state::OrgState;
 use serde::de::{Error, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::convert::Difference;
-use super::parts::{Document, Part, beginning, end};
+use super::local_times::Period;
+use super::parts::{Document, Part};
+use super::times::{FileTime, beginning, bounds, end};
 use super::{BadDocument, bad};
 
 /// The limits of one rule at one place. A file always replaces them as a whole.
@@ -26,9 +28,9 @@ pub struct LimitsPart(Vec<LimitPart>);
 struct LimitPart {
     up_to: Amount,
     #[serde(default, deserialize_with = "beginning", skip_serializing_if = "Option::is_none")]
-    from: Option<Tick>,
+    from: Option<FileTime>,
     #[serde(default, deserialize_with = "end", skip_serializing_if = "Option::is_none")]
-    until: Option<Tick>,
+    until: Option<FileTime>,
 }
 
 /// A number, or its text if a floating-point number would round it.
@@ -90,7 +92,7 @@ pub(super) fn limits_parts(org: &OrgState) -> BTreeMap<RuleId, BTreeMap<Place, L
     for (id, all) in org.all_local_limits() {
         let places = parts.entry(id.clone()).or_default();
         for LocalLimit { place, bounds, amount } in &all.limits {
-            let Bounds { not_before: from, not_after: until } = *bounds;
+            let [from, until] = [bounds.not_before, bounds.not_after].map(|at| at.map(Into::into));
             let part = LimitPart { up_to: Amount(*amount), from, until };
             places.entry(place.clone()).or_default().0.push(part);
         }
@@ -98,9 +100,15 @@ pub(super) fn limits_parts(org: &OrgState) -> BTreeMap<RuleId, BTreeMap<Place, L
     parts
 }
 
+impl LimitsPart {
+    pub(super) fn periods(&mut self) -> impl Iterator<Item = Period<'_>> {
+        self.0.iter_mut().map(|limit| [&mut limit.from, &mut limit.until])
+    }
+}
+
 impl LimitPart {
     fn at(&self, place: &Place) -> LocalLimit {
-        let bounds = Bounds { not_before: self.from, not_after: self.until };
+        let bounds = bounds(self.from, self.until);
         LocalLimit { place: place.clone(), bounds, amount: self.up_to.0 }
     }
 }

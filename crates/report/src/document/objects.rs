@@ -25,13 +25,23 @@ impl Document {
         self.put_user_groups(org, to)?;
 
         // A new rule must not apply under the old hours.
-        self.put_hours(to)?;
+        self.put_hours(org, to)?;
         self.put_rules(org, to)?;
 
         self.put_users(org, to)?;
         self.put_applications(to)?;
         self.put_attachments(to)?;
         self.put_exclusions(org, to)
+    }
+
+    /// Adds the zones, concepts and stores alone.
+    pub(super) fn put_places(
+        &self,
+        org: &OrgState,
+        to: &mut Difference<'_>,
+    ) -> Result<(), BadDocument> {
+        self.put_zones_and_concepts(to)?;
+        self.put_stores(org, to)
     }
 
     fn put_zones_and_concepts(&self, to: &mut Difference<'_>) -> Result<(), BadDocument> {
@@ -181,8 +191,7 @@ impl Document {
     fn put_stores(&self, org: &OrgState, to: &mut Difference<'_>) -> Result<(), BadDocument> {
         for (code, part) in &self.stores {
             let group = to.group(&part.group);
-            let details =
-                part.details.clone().filter(|details| *details != StoreDetails::default());
+            let details = store_details(org, code, part);
             let store = Store {
                 org: to.code.clone(),
                 code: code.clone(),

@@ -13,14 +13,13 @@ use bailiwick_model::exclusion::Exclusion;
 use bailiwick_model::ids::*;
 use bailiwick_model::issuer::{EmailVerification, Issuer, SignIn};
 use bailiwick_model::labels::Labels;
-use bailiwick_model::moment::{Moment, moment, parse_ahead, parse_until};
 use bailiwick_model::name::Name;
 use bailiwick_model::object::*;
 use bailiwick_model::permission::Actions;
 use bailiwick_model::place::{Bounds, Place};
-use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
 
+use super::times::{FileTime, beginning, bounds, end};
 use super::{ActionTablePart, BadDocument, HoursPart, LimitsPart, RulePart, bad};
 
 /// A part of a document.
@@ -472,96 +471,23 @@ pub struct AssignedPart {
     pub at: Option<Vec<Place>>,
     /// Written in milliseconds since 1970, and read as a date or a time too, as `until`.
     #[serde(default, deserialize_with = "beginning", skip_serializing_if = "Option::is_none")]
-    pub from: Option<Tick>,
+    pub from: Option<FileTime>,
     #[serde(default, deserialize_with = "end", skip_serializing_if = "Option::is_none")]
-    pub until: Option<Tick>,
-}
-
-/// A moment in a file.
-#[derive(Deserialize)]
-#[serde(
-    untagged,
-    expecting = "a timestamp must be a date, an RFC 3339 time, or milliseconds since 1970"
-)]
-enum Written {
-    Ms(u64),
-    Text(String),
-}
-
-/// Reads the moment at which an assignment begins.
-pub(super) fn beginning<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Tick>, D::Error> {
-    Option::deserialize(from)?
-        .map(|written| read(written, parse_ahead))
-        .transpose()
-        .map_err(D::Error::custom)
-}
-
-/// Reads the moment at which an assignment ends. A date includes that day.
-pub(super) fn end<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Tick>, D::Error> {
-    Option::deserialize(from)?
-        .map(|written| read(written, parse_until))
-        .transpose()
-        .map_err(D::Error::custom)
-}
-
-fn read(written: Written, parse: fn(&str) -> Result<Moment, String>) -> Result<Tick, String> {
-    /// Seconds since 1970, of the years 2000 to 2286. As milliseconds they would lie in the first
-    /// months of 1970.
-    const SECONDS: std::ops::Range<u64> = 946_684_800..10_000_000_000;
-    /// Milliseconds since 1970, of April 1970 to 9999. What is less or more was meant otherwise.
-    const MILLISECONDS: std::ops::Range<u64> = 10_000_000_000..253_402_300_800_000;
-    let text = match written {
-        Written::Ms(seconds) if SECONDS.contains(&seconds) => {
-            let meant = moment(Tick(seconds * 1_000));
-            return Err(format!(
-                "timestamp `{seconds}` is in seconds, but milliseconds are expected: write \
-                 {seconds}000, or {meant}"
-            ));
-        }
-        Written::Ms(ms) if ms == 0 || (MILLISECONDS.contains(&ms) && !is_date(&ms.to_string())) => {
-            return Ok(Tick(ms));
-        }
-        Written::Ms(other) => other.to_string(),
-        Written::Text(text) => match parse(&text) {
-            Ok(Moment::At(at)) => return Ok(at),
-            // A file can be applied again at any time, so lengths from now mean nothing there.
-            Ok(Moment::Ahead(_) | Moment::Ago(_)) | Err(_) => text,
-        },
-    };
-    Err(format!(
-        "invalid timestamp `{text}`: expected a date such as 2031-05-01, a time such as \
-         2031-05-01T08:30:00Z, or milliseconds since 1970"
-    ))
-}
-
-/// Whether a number is a year or a date without dashes, perhaps with a time: `2031`, `20310501`,
-/// `20310501083000`.
-fn is_date(digits: &str) -> bool {
-    let mut date = String::new();
-    for (at, digit) in digits.chars().enumerate() {
-        match at {
-            4 | 6 => date.push('-'),
-            8 => date.push('T'),
-            10 | 12 => date.push(':'),
-            _within_a_part => {}
-        }
-        date.push(digit);
-    }
-    ("1900".."2200").contains(&digits) && (digits.len() == 4 || parse_ahead(&date).is_ok())
+    pub until: Option<FileTime>,
 }
 
 impl AssignedPart {
-    pub(super) fn new(id: &str, at: &[Place], bounds: Bounds) -> Self {
+    pub(super) fn new(id: &str, at: &[Place], period: Bounds) -> Self {
         Self {
             id: id.into(),
             at: (!at.is_empty()).then(|| at.to_vec()),
-            from: bounds.not_before,
-            until: bounds.not_after,
+            from: period.not_before.map(FileTime::from),
+            until: period.not_after.map(FileTime::from),
         }
     }
 
-    pub(super) fn bounds(&self) -> Bounds {
-        Bounds { not_before: self.from, not_after: self.until }
+    pub fn bounds(&self) -> Bounds {
+        bounds(self.from, self.until)
     }
 }
 

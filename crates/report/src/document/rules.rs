@@ -4,16 +4,18 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bailiwick_model::access_rule::{AccessRule, RuleAction, RuleTerms};
 use bailiwick_model::condition::{RuleTest, WrittenRuleTest};
-use bailiwick_model::ids::{RuleId, Tick, UserGroupId};
+use bailiwick_model::ids::{RuleId, UserGroupId};
 use bailiwick_model::local_limits::copies;
 use bailiwick_model::object::Meta;
-use bailiwick_model::place::{Bounds, Place};
+use bailiwick_model::place::Place;
 use bailiwick_model::state::OrgState;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
 
 use super::convert::{AT_IS_EMPTY, Difference, sorted};
-use super::parts::{Document, Part, beginning, end, value_or_empty};
+use super::local_times::Period;
+use super::parts::{Document, Part, value_or_empty};
+use super::times::{FileTime, beginning, bounds, end};
 use super::{BadDocument, bad};
 
 /// A rule. An export has every field, because a field that a file omits stays as it is.
@@ -26,8 +28,10 @@ pub struct RulePart {
     tests: Vec<WrittenRuleTest>,
     at: Vec<Place>,
     except: Vec<Place>,
-    from: Option<Tick>,
-    until: Option<Tick>,
+    #[serde(default, deserialize_with = "beginning")]
+    from: Option<FileTime>,
+    #[serde(default, deserialize_with = "end")]
+    until: Option<FileTime>,
 }
 
 /// A [`RulePart`] in a file: any field may be absent.
@@ -43,9 +47,9 @@ pub struct RuleInFile {
     #[serde(deserialize_with = "list")]
     except: Option<Vec<Place>>,
     #[serde(deserialize_with = "given_beginning")]
-    from: Option<Option<Tick>>,
+    from: Option<Option<FileTime>>,
     #[serde(deserialize_with = "given_end")]
-    until: Option<Option<Tick>>,
+    until: Option<Option<FileTime>>,
 }
 
 impl Part for RulePart {
@@ -85,11 +89,18 @@ impl Part for RulePart {
     }
 }
 
+impl RulePart {
+    pub(super) fn places_and_period(&mut self) -> (&[Place], Period<'_>) {
+        (&self.at, [&mut self.from, &mut self.until])
+    }
+}
+
 impl From<RuleTerms> for RulePart {
     fn from(RuleTerms { group, allow, tests, at, except, bounds }: RuleTerms) -> Self {
         let tests = RuleTest::exported(&tests).into_iter().map(Into::into).collect();
         let at = if at.is_empty() { vec![Place::Org] } else { at };
-        Self { group, allow, tests, at, except, from: bounds.not_before, until: bounds.not_after }
+        let [from, until] = [bounds.not_before, bounds.not_after].map(|at| at.map(Into::into));
+        Self { group, allow, tests, at, except, from, until }
     }
 }
 
@@ -97,7 +108,7 @@ impl From<RulePart> for RuleTerms {
     fn from(RulePart { group, allow, tests, at, except, from, until }: RulePart) -> Self {
         let tests = tests.iter().map(|written| written.test().clone()).collect();
         let at = if at.contains(&Place::Org) { Vec::new() } else { sorted(at) };
-        let bounds = Bounds { not_before: from, not_after: until };
+        let bounds = bounds(from, until);
         Self { group, allow, tests, at, except: sorted(except), bounds }
     }
 }
@@ -170,10 +181,12 @@ fn list<'de, T: Deserialize<'de>, D: Deserializer<'de>>(
     Option::deserialize(from)?.map(Some).ok_or_else(|| D::Error::custom(missing))
 }
 
-fn given_beginning<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Option<Tick>>, D::Error> {
+fn given_beginning<'de, D: Deserializer<'de>>(
+    from: D,
+) -> Result<Option<Option<FileTime>>, D::Error> {
     beginning(from).map(Some)
 }
 
-fn given_end<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Option<Tick>>, D::Error> {
+fn given_end<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Option<FileTime>>, D::Error> {
     end(from).map(Some)
 }

@@ -3,7 +3,7 @@
 use bailiwick_model::access_rule::{Amendment, RuleCommand, RuleEdit, RuleTerms, TimeLimit};
 use bailiwick_model::command::{Reference, Verb};
 use bailiwick_model::condition::{Date, RuleTest};
-use bailiwick_model::hours::{HoursCommand, Opening};
+use bailiwick_model::hours::HoursCommand;
 use bailiwick_model::ids::RuleId;
 use bailiwick_model::local_limits::{LimitCommand, LocalLimit};
 use bailiwick_model::memberships::{EditMayAssign, PlaceMembers, Placement};
@@ -43,11 +43,8 @@ impl Writer<'_> {
             }
         };
 
-        let windows = match opening {
-            _ if opening.is_closed() => "closed".to_owned(),
-            Opening::Weekly(windows) => windows.iter().join(", "),
-            Opening::Dated { windows, .. } => windows.iter().join(", "),
-        };
+        let windows =
+            if opening.is_closed() { "closed".to_owned() } else { opening.written().join(", ") };
         format!("set {} to {windows}", self.hours_of(place, opening.date()))
     }
 

@@ -2,7 +2,7 @@
 //! membership, and limits its group's grants as a user's own places do.
 
 use bailiwick_policy::ids::{Tick, UserGroupId};
-use bailiwick_policy::place::Place;
+use bailiwick_policy::place::{Bounds, Place};
 use serde::Deserialize;
 use serde_json::json;
 
@@ -34,7 +34,7 @@ pub(super) fn of_group(
     let mut all = vec![Members::ordinary(&uid("UserGroup", group))];
     for (user, part) in &source.document.users {
         let placed = part.groups_at.iter().filter(|it| *it.id == *group.as_str());
-        let in_force = placed.filter(|it| source.in_force(it.from, it.until));
+        let in_force = placed.filter(|it| source.in_force(it.bounds()));
         for at in in_force.flat_map(|it| it.at.iter().flatten()) {
             let loan = uid("Loan", at);
             confine(source, &loan, std::slice::from_ref(at), world);
@@ -69,7 +69,7 @@ pub(super) fn rules(source: &Source<'_>, world: &mut World) -> Result<(), serde_
 
     for (id, part) in &source.document.rules {
         let rule: Rule = serde_json::from_value(json!(part))?;
-        if !source.in_force(rule.from, rule.until) {
+        if !source.in_force(Bounds { not_before: rule.from, not_after: rule.until }) {
             continue;
         }
 

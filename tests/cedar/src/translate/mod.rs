@@ -20,7 +20,7 @@ mod world;
 use std::fmt;
 
 use bailiwick_policy::document::{Document, OrgPart};
-use bailiwick_policy::ids::Tick;
+use bailiwick_policy::place::Bounds;
 use bailiwick_policy::platform::Platform;
 use bailiwick_testkit::corpus::{Question, Scene};
 use cedar_policy::{Authorizer, Decision, Entities, PolicySet, Request, Response};
@@ -55,7 +55,7 @@ impl Source<'_> {
     }
 
     /// The moment lies within bounds: from the first on, before the last.
-    fn in_force(&self, from: Option<Tick>, until: Option<Tick>) -> bool {
+    fn in_force(&self, Bounds { not_before: from, not_after: until }: Bounds) -> bool {
         if self.planted(Plant::TimeIgnored) {
             return true;
         }

@@ -28,10 +28,10 @@ fn users(source: &Source<'_>, world: &mut World) {
         let user = world.entity(uid("User", id));
         user.has("owner", part.user_type.to_string() == "owner");
         user.has("audience", part.audience.to_string());
-        for group in part.groups.iter().filter(|one| source.in_force(one.from, one.until)) {
+        for group in part.groups.iter().filter(|one| source.in_force(one.bounds())) {
             user.within(uid("UserGroup", &group.id));
         }
-        for role in part.roles.iter().filter(|one| source.in_force(one.from, one.until)) {
+        for role in part.roles.iter().filter(|one| source.in_force(one.bounds())) {
             user.within(uid("Role", &role.id));
         }
         sets(source, world, &Members::ordinary(&uid("User", id)), &part.permission_sets);
@@ -43,7 +43,7 @@ fn users(source: &Source<'_>, world: &mut World) {
     }
     for (id, part) in &source.document.applications {
         let application = world.entity(uid("Application", id));
-        for role in part.roles.iter().filter(|one| source.in_force(one.from, one.until)) {
+        for role in part.roles.iter().filter(|one| source.in_force(one.bounds())) {
             application.within(uid("Role", &role.id));
         }
         if source.planted(Plant::InertRolesGrant) {

@@ -131,8 +131,8 @@ pub(super) fn is_closed(source: &Source<'_>, place: &Uid) -> bool {
 
 /// A condition: that an assignment is in force.
 pub(super) fn limits(source: &Source<'_>, part: &AssignedPart) -> String {
-    let from = part.from.map(|from| format!("context.now >= {}", from.0));
-    let until = part.until.map(|until| format!("context.now < {}", until.0));
+    let from = part.bounds().not_before.map(|from| format!("context.now >= {}", from.0));
+    let until = part.bounds().not_after.map(|until| format!("context.now < {}", until.0));
     let all: Vec<String> =
         from.into_iter().chain(until).filter(|_| !source.planted(Plant::TimeIgnored)).collect();
     if all.is_empty() { "true".to_owned() } else { all.join(" && ") }

@@ -3,7 +3,7 @@
 
 mod draw;
 
-use bailiwick_admin::import::{ColumnUse, DateOrder, ImportKind, Provider};
+use bailiwick_admin::import::{ColumnUse, DateOrder, HiddenRows, ImportKind, Provider};
 use bailiwick_policy::selector::Selector;
 use bailiwick_rpc::api::At;
 
@@ -20,7 +20,6 @@ use crate::console::theme::Theme;
 use crate::console::widgets::dialog::{Act, Confirm};
 use crate::console::widgets::form::suggest::rank;
 use crate::parse::{parse_default, parse_encoding, parse_switch};
-use crate::time::Zone;
 
 const TRIAL: QueryKey = QueryKey::Data(View::Import, 0);
 
@@ -87,6 +86,23 @@ const TIME_ZONE: FormField =
 const SHEET: FormField = FormField::text("Sheet", "For a workbook with several possible sheets.")
     .extra()
     .flag("--sheet");
+const HIDDEN_ROWS: FormField = FormField::choice(
+    "Hidden rows",
+    "For a workbook with hidden or filtered rows.",
+    &[
+        ("read", "they are imported"),
+        ("skip", "they are left out"),
+        ("deleted", "a sync takes them for missing"),
+    ],
+)
+.extra()
+.flag("--hidden-rows");
+const TIME_ZONE_ALIAS: FormField = FormField::text(
+    "Time zone alias",
+    "For stores: what a name means, as in EST=America/New_York.",
+)
+.extra()
+.flag("--time-zone-alias");
 const FILE: FormField =
     FormField::new("File", "The CSV file or workbook to read.", Kind::File { must_exist: true });
 const DEFAULT: FormField =
@@ -187,7 +203,10 @@ pub fn open_form(model: &mut Model, kind: Option<ImportKind>) {
     if kind.is_none_or(|kind| kind == ImportKind::Users) {
         lines.extend(USER_FIELDS.map(|field| (field, "")));
     }
-    lines.push((SHEET, ""));
+    if kind.is_none_or(|kind| kind == ImportKind::Stores) {
+        lines.push((TIME_ZONE_ALIAS, ""));
+    }
+    lines.extend([HIDDEN_ROWS, SHEET].map(|field| (field, "")));
 
     let title = format!("Import {}", kind.map_or("a file", ImportKind::name));
     let note = "You can check the columns and the rows before anything changes.";
@@ -247,7 +266,10 @@ fn parse_args(form: &Form) -> Result<Import, String> {
         corrections: Some(Vec::new()),
         ..transfer::import_args(kind)
     };
+    args.time_zone_alias = line(TIME_ZONE_ALIAS).parse_list(str::parse)?;
     args.layout.sheet = line(SHEET).text;
+    args.layout.hidden_rows =
+        line(HIDDEN_ROWS).parse(one_of(HiddenRows::ALL.map(|choice| (choice.name(), choice))))?;
     args.layout.encoding = line(ENCODING).parse(parse_encoding)?;
     args.layout.defaults = line(DEFAULT).parse_list(parse_default)?;
     Ok(args)
@@ -278,7 +300,7 @@ fn parse_user_flags(form: &Form, kind: ImportKind) -> Result<UserImportFlags, St
         date_order: line(DATE_ORDER).parse(date_orders)?,
         // The operator sees the use of each column, and can change it.
         staff_list: is_users,
-        time_zone: line(TIME_ZONE).parse(str::parse)?.or(is_users.then_some(Zone::Local)),
+        time_zone: line(TIME_ZONE).parse(str::parse)?,
         sync: line(SYNC).parse(parse_switch)?.unwrap_or_default(),
         missing: selector.as_ref().map(|_| Missing::Suspend),
         selector,

@@ -2,28 +2,34 @@
 
 use bailiwick_admin::schedule::{Due, DueError};
 use bailiwick_policy::ids::Tick;
+use bailiwick_rpc::api::At;
 
 use super::pipeline::{current, current_mut};
 use super::{Phase, Staged};
+use crate::cli::instants::Concerned;
 use crate::cli::machine::machine_zone;
 use crate::console::command_line;
-use crate::console::effect::Effects;
+use crate::console::effect::{Effects, Read, Response};
 use crate::console::model::Model;
+use crate::console::query::{Fresh, Query, QueryKey};
 use crate::console::theme::Theme;
 use crate::console::widgets::canvas::TextLine;
-use crate::console::widgets::dialog::Form;
+use crate::console::widgets::dialog::{Form, Overlay};
 use crate::console::widgets::form::field::FormField;
+use crate::time::StoreZones;
 
 const WHEN: FormField =
     FormField::text("When", "Such as 31st 24:00, 2027-01-01 08:30 or 2h. Empty means now.");
 const SCHEDULE_ZONE: FormField =
-    FormField::text("Time zone", "An IANA name, such as America/Chicago, or UTC.");
+    FormField::text("Time zone", "Such as America/Chicago, or UTC. Empty means the stores' own.");
 
 /// The time of a scheduled change, and the text that it comes from.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Timing {
     pub due: Due,
     text: String,
+    /// The time zone as it was typed. It is empty for that of the stores.
+    zone: String,
 }
 
 pub fn can_schedule(model: &Model) -> Result<(), &'static str> {
@@ -47,12 +53,33 @@ pub fn open_form(model: &mut Model, _: &mut Effects) {
         .chain(&model.stage.edits)
         .find_map(|staged| staged.timing.as_ref());
     let when = timing.map(|timing| timing.text.clone()).unwrap_or_default();
-    let zone = timing.and_then(|timing| timing.due.time_zone.as_deref().map(str::to_owned));
-    let zone = zone.or_else(default_zone).unwrap_or_default();
+    let zone = timing.map(|timing| timing.zone.clone()).unwrap_or_default();
 
     let note = "The change runs once, with the rights that you have at that time.";
     let fields = [(WHEN, when.as_str()), (SCHEDULE_ZONE, zone.as_str())];
     Form::new("Schedule the change", note, &fields, submit).reopen(model);
+}
+
+/// While the form is open, the query for the time zones of the stores that its change concerns.
+pub fn query(model: &Model) -> Option<Query> {
+    let Some(Overlay::Form(form)) = &model.overlay else { return None };
+    form.lines.iter().find(|(field, _)| field.hint == SCHEDULE_ZONE.hint)?;
+    Some(Query::read(QueryKey::TimeZones, zones_read(model)?, Fresh::OnChange))
+}
+
+fn zones_read(model: &Model) -> Option<Read> {
+    let command = &current(model)?.command;
+    let concerned = Concerned::by_commands(std::slice::from_ref(command));
+    Some(Read::TimeZones(concerned.request(command.org().cloned(), At::Local)))
+}
+
+fn store_zones(model: &Model) -> Result<StoreZones, String> {
+    match model.requests.reply(QueryKey::TimeZones) {
+        Some((read, Response::TimeZones(reply))) if zones_read(model).as_ref() == Some(read) => {
+            Ok(reply.into())
+        }
+        _ => Err("Time zone: that of the stores is not known yet: retry, or name one".to_owned()),
+    }
 }
 
 /// The lines that say when a staged change runs; none if it runs at once.
@@ -69,7 +96,8 @@ fn submit(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String>
     let timing = if text.is_empty() {
         None
     } else {
-        Some(Timing { due: parse_due(text, zone, Tick(model.wall_ms))?, text: text.to_owned() })
+        let due = parse_due(model, text, zone)?;
+        Some(Timing { due, text: text.to_owned(), zone: zone.to_owned() })
     };
 
     let Some(staged) = current_mut(model).filter(|staged| !staged.phase.is_under_way()) else {
@@ -86,12 +114,16 @@ fn submit(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String>
     Ok(())
 }
 
-fn parse_due(text: &str, zone: &str, now: Tick) -> Result<Due, String> {
-    // The form suggests the machine's zone, so a zone in the time overrides that one.
+fn parse_due(model: &Model, text: &str, zone: &str) -> Result<Due, String> {
+    let now = Tick(model.wall_ms);
     let default = default_zone();
-    let zone = Some(zone).filter(|zone| !zone.is_empty() && default.as_deref() != Some(*zone));
+    let due = if zone.is_empty() && Due::depends_on_stores(text) {
+        Due::at_stores(text, &store_zones(model)?, default.as_deref(), now)
+    } else {
+        Due::parse(text, Some(zone).filter(|zone| !zone.is_empty()), default.as_deref(), now)
+    };
 
-    match Due::parse(text, zone, default.as_deref(), now) {
+    match due {
         Ok(due) if due.at <= now => {
             Err(format!("When: {} has passed: choose a later time", due.describe(now)))
         }

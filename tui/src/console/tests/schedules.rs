@@ -13,6 +13,18 @@ fn statuses(driver: &Driver) -> Vec<ScheduleStatus> {
 }
 
 #[test]
+fn a_time_without_a_zone_is_that_of_the_stores() {
+    let mut driver = Driver::over(staffed());
+    driver.size(160, 40);
+    driver.press(":").type_text("store edit north-1 --time-zone Asia/Tokyo").press("enter");
+    driver.seconds(1).press("enter y").seconds(2);
+    driver.press(":").type_text("store suspend north-1").press("enter").seconds(1);
+
+    driver.press("@").seconds(1).type_text("31 December 24:00").press("enter enter").seconds(1);
+    assert_shows(&driver, &["-01-01 00:00 Asia/Tokyo"]);
+}
+
+#[test]
 fn a_staged_change_is_scheduled_listed_and_cancelled() {
     let world = staffed();
     let mut driver = Driver::over(world);

@@ -14,7 +14,7 @@ use bailiwick_policy::condition::Window;
 use bailiwick_policy::ids::{OrgCode, StoreCode};
 use bailiwick_policy::impact::counted;
 use bailiwick_policy::limits::HOURS_WINDOWS_MAX;
-use bailiwick_policy::model::hours::{Hours, Opening};
+use bailiwick_policy::model::hours::{Hours, Opening, WrittenOpening};
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::name::abbreviate;
 use bailiwick_policy::object::{Delta, Meta, Object};
@@ -40,9 +40,25 @@ const REMARKS_LISTED: usize = 20;
 /// The hours in a store file.
 #[derive(Clone, Debug, Default)]
 pub(super) struct StoreHours {
-    /// `None` for a store that inherits its hours.
-    wanted: Vec<(StoreCode, Option<Opening>)>,
+    wanted: Vec<(StoreCode, RowHours)>,
     changes: Vec<Delta>,
+}
+
+#[derive(Clone, Debug)]
+struct RowHours {
+    /// `None` for a store that inherits its hours.
+    opening: Option<Opening>,
+    /// The row's error, unless it repeats the stored hours.
+    ambiguity: Option<RowError>,
+}
+
+/// What is noticed in the cells of one row.
+#[derive(Default)]
+struct Findings {
+    /// What is not kept, or was assumed.
+    remarks: Vec<String>,
+    /// Why the hours are not acceptable as new ones.
+    ambiguity: Option<String>,
 }
 
 impl StoreHours {
@@ -52,6 +68,7 @@ impl StoreHours {
         &mut self,
         reader: &impl Reader,
         org: &OrgCode,
+        errors: &mut Vec<RowError>,
     ) -> Result<(), ImportError> {
         if self.wanted.is_empty() {
             return Ok(());
@@ -59,11 +76,13 @@ impl StoreHours {
         let stored = reader.hours(org).await?;
         let stored = weekly_by_store(&stored);
 
-        for (store, opening) in std::mem::take(&mut self.wanted) {
+        for (store, RowHours { opening, ambiguity }) in std::mem::take(&mut self.wanted) {
             let before = stored.get(&store).copied();
             if before.map(|hours| &hours.opening) == opening.as_ref() {
                 continue;
             }
+            errors.extend(ambiguity);
+
             let place = Place::Store(store);
             let meta = Meta::default();
             let after = opening.map(|opening| Hours { org: org.clone(), place, opening, meta });
@@ -109,12 +128,18 @@ pub(super) fn read(
             continue;
         }
 
-        let mut found = Vec::new();
+        let mut found = Findings::default();
         match cells.parse(&mut found) {
-            Ok(opening) => _ = by_line.insert(record.line, opening),
+            Ok(opening) => {
+                let column = if cells.week.is_empty() { "row" } else { WEEKLY_HOURS };
+                let ambiguity = found.ambiguity.map(|message| {
+                    RowError::new(record.line, column, RowErrorCode::InvalidValue, message)
+                });
+                by_line.insert(record.line, RowHours { opening, ambiguity });
+            }
             Err((column, message)) => report(column, RowErrorCode::InvalidValue, message),
         }
-        for remark in BTreeSet::from_iter(found) {
+        for remark in BTreeSet::from_iter(found.remarks) {
             remarks.entry(remark).or_default().push(record.line);
         }
     }
@@ -122,7 +147,7 @@ pub(super) fn read(
 
     let mut hours = StoreHours::default();
     for (store, line) in stores.iter().zip(lines) {
-        hours.wanted.extend(by_line.remove(line).map(|opening| (store.code.clone(), opening)));
+        hours.wanted.extend(by_line.remove(line).map(|row| (store.code.clone(), row)));
     }
     hours
 }
@@ -140,9 +165,7 @@ pub(crate) fn weekly_by_store(all: &[Hours]) -> HashMap<&StoreCode, &Hours> {
 pub(crate) fn format_cell(hours: Option<&Hours>) -> String {
     match hours.map(|hours| &hours.opening) {
         Some(Opening::Weekly(windows)) if windows.is_empty() => CLOSED.to_owned(),
-        Some(Opening::Weekly(windows)) => {
-            windows.iter().map(Window::to_string).collect::<Vec<_>>().join("; ")
-        }
+        Some(weekly @ Opening::Weekly(_)) => weekly.written().join("; "),
         Some(Opening::Dated { .. }) | None => INHERIT.to_owned(),
     }
 }
@@ -161,18 +184,18 @@ impl<'a> Cells<'a> {
     }
 
     /// Returns `None` for a store that inherits its hours, or an error with its column.
-    fn parse(&self, remarks: &mut Vec<String>) -> Result<Option<Opening>, (&'static str, String)> {
+    fn parse(&self, found: &mut Findings) -> Result<Option<Opening>, (&'static str, String)> {
         let in_week = |message| (WEEKLY_HOURS, message);
         let has_days = self.days.iter().any(|cell| !cell.is_empty());
 
         let windows = match self.week {
-            "" => parse_days(self.days, remarks)?,
+            "" => parse_days(self.days, found)?,
             _ if has_days => {
                 let message = "the row also has hours for single days: import only one of the two";
                 return Err(in_week(message.to_owned()));
             }
             week if week.eq_ignore_ascii_case(INHERIT) => return Ok(None),
-            week => parse_week(week, remarks).map_err(in_week)?,
+            week => parse_week(week, found).map_err(in_week)?,
         };
 
         if windows.len() > HOURS_WINDOWS_MAX {
@@ -185,43 +208,45 @@ impl<'a> Cells<'a> {
     }
 }
 
-fn parse_week(cell: &str, remarks: &mut Vec<String>) -> Result<Vec<Window>, String> {
-    match parse_stored_form(cell) {
-        Some(windows) => {
-            remarks.extend(notation::doubtful_times(cell));
+fn parse_week(cell: &str, found: &mut Findings) -> Result<Vec<Window>, String> {
+    match parse_exported_form(cell) {
+        Some(WrittenOpening { opening: Opening::Weekly(windows), ambiguity }) => {
+            notation::check_times(cell, found);
+            found.ambiguity = ambiguity.map(|window| window.cause);
             Ok(windows)
         }
-        None => notation::parse_week(cell, remarks)?.windows(),
+        Some(_) | None => notation::parse_week(cell, found)?.windows(),
     }
 }
 
 fn parse_days(
     cells: [&str; 7],
-    remarks: &mut Vec<String>,
+    found: &mut Findings,
 ) -> Result<Vec<Window>, (&'static str, String)> {
     let mut week = Week::default();
     for (day, (column, cell)) in DAILY_HOURS.into_iter().zip(cells).enumerate() {
         if cell.is_empty() {
-            remarks
-                .push(format!("{column} is blank or missing, so the store is closed on that day"));
+            let remark =
+                format!("{column} is blank or missing, so the store is closed on that day");
+            found.remarks.push(remark);
             continue;
         }
-        week.replace(day, notation::parse_day(cell, remarks).map_err(|message| (column, message))?);
+        week.replace(day, notation::parse_day(cell, found).map_err(|message| (column, message))?);
     }
     week.windows().map_err(|message| (WEEKLY_HOURS, message))
 }
 
-/// Parses hours as an export has them. Their windows add up, and are stored as they are written.
-fn parse_stored_form(cell: &str) -> Option<Vec<Window>> {
+/// Parses hours as an export has them. Their windows are stored as they are written.
+fn parse_exported_form(cell: &str) -> Option<WrittenOpening> {
     let texts = cell.split([';', ',', '\n', '\r']).filter(|text| !text.trim().is_empty());
-    let windows: Vec<Window> = texts.map(parse_window).collect::<Option<_>>()?;
-    (!windows.is_empty()).then_some(windows)
+    let texts = Vec::from_iter(texts.map(with_plain_dashes));
+    WrittenOpening::parse(None, &texts).ok().filter(|_| !texts.is_empty())
 }
 
-/// Accepts the dashes and spaces that word processors and spreadsheets put into a range.
-fn parse_window(text: &str) -> Option<Window> {
+/// Removes the dashes and spaces that word processors and spreadsheets put into a range.
+fn with_plain_dashes(text: &str) -> String {
     let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
-    text.split(['-', '–', '—']).map(str::trim).collect::<Vec<_>>().join("-").parse().ok()
+    text.split(['-', '–', '—']).map(str::trim).collect::<Vec<_>>().join("-")
 }
 
 /// One warning for each remark, with its first line, in the order of the file.

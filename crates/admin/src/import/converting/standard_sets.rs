@@ -46,7 +46,8 @@ pub struct Merged {
 
 /// Adds the sets of a file to a catalogue. Sets of the same name are replaced, others stay.
 pub fn merge(bytes: &[u8], layout: &Layout, current: &Platform) -> Result<Merged, ImportError> {
-    let table = read_table(bytes, COLUMNS, "permission sets", layout)?;
+    let layout = Layout { is_complete: true, ..layout.clone() };
+    let table = read_table(bytes, COLUMNS, "permission sets", &layout)?;
     let mut merged =
         Merged { platform: current.clone(), sets: BTreeSet::new(), rows: 0, headings: 0 };
     let mut errors = Vec::new();

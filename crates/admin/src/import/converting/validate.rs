@@ -131,6 +131,13 @@ fn row_error(file: &ParsedFile, row: usize, rejection: RowFault) -> RowError {
     if column == "email" && code == RejectionCode::IdRetired.as_str() {
         message.push_str("; leave `id` empty to generate a new ID");
     }
+    if code == RejectionCode::TimeZoneInvalid.as_str()
+        && let Rows::Stores(stores) = &file.rows
+        && let Some(zone) = stores.get(row).and_then(|store| store.time_zone.value())
+    {
+        let option = file.syntax.option("time-zone-alias", &format!("{zone}=ZONE"));
+        message.push_str(&format!("; to replace it in the whole file, use {option}"));
+    }
     if column == PLACES && code == RejectionCode::PlaceRequired.as_str() {
         let option = file.syntax.option("default", "place=PLACE");
         message.push_str(&format!("; to give one to every new user, add {option}"));

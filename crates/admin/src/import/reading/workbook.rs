@@ -11,7 +11,7 @@ mod value;
 mod xls;
 mod xlsx;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 use std::io::{self, Cursor, Read};
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -86,6 +86,8 @@ pub(super) struct Sheet {
     cells: BTreeMap<(u64, usize), Cell>,
     /// The last line of each merged region, by its first column and line.
     merged: BTreeMap<(usize, u64), u64>,
+    /// The lines with cells that are hidden or filtered out.
+    hidden: BTreeSet<u64>,
 }
 
 impl Sheet {
@@ -118,6 +120,17 @@ impl Sheet {
         budget.spend(CELL_BYTES)?;
         self.merged.insert((column, first_line), last_line);
         Ok(())
+    }
+
+    /// Marks a line as hidden, once its cells are read. An empty one would only take memory.
+    fn hide(&mut self, line: u64) {
+        if self.row(line).next().is_some() {
+            self.hidden.insert(line);
+        }
+    }
+
+    pub fn hides(&self, line: u64) -> bool {
+        self.hidden.contains(&line)
     }
 
     /// The lines that have a cell, in order.
@@ -195,7 +208,7 @@ fn read_zip(
     check_unpacked_size(&mut archive, budget.limit)?;
     if is_xlsx {
         xlsx::check_styles(&mut archive, budget)?;
-        xlsx::read(bytes, is_wanted, budget)
+        xlsx::read(bytes, &mut archive, is_wanted, budget)
     } else {
         ods::read(&mut archive, is_wanted, budget)
     }

@@ -9,8 +9,9 @@ const DATES: &[&str] = &[START_DATE, END_DATE];
 /// A warning for each given option whose columns are all missing.
 pub(crate) fn warnings(header: &Header, layout: &Layout) -> Vec<String> {
     let users = &layout.users;
-    let options: [(&str, bool, &[&str]); 5] = [
+    let options: [(&str, bool, &[&str]); 6] = [
         ("daily-hours", layout.daily_hours, &DAILY_HOURS),
+        ("time-zone-alias", !layout.time_zone_aliases.is_empty(), &["time_zone"]),
         ("staff-list", users.staff_list, &[PLACES, GROUPS]),
         ("reactivate", users.reactivate, &[ACTIVE]),
         ("date-order", users.date_order.is_some(), DATES),

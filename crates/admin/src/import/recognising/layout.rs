@@ -3,6 +3,7 @@
 pub(crate) mod openapi;
 
 use encoding_rs::Encoding;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::columns::{Column, PLACES, STORE_COLUMNS, is_user_file};
@@ -13,6 +14,7 @@ use super::syntax::OptionSyntax;
 use crate::import::error::ImportError;
 use crate::import::limits::Limits;
 use crate::import::spelling::{did_you_mean, have_same_letters, is_password, letters};
+use crate::locale::TimeZoneAlias;
 use crate::parse::{ColumnDefault, ColumnMapping};
 use crate::time::Zone;
 
@@ -31,6 +33,10 @@ pub struct Layout {
     pub encoding: Option<&'static Encoding>,
     /// The name of a workbook's sheet. By default, the only visible one with the required columns.
     pub sheet: Option<String>,
+    /// Must be given for a sheet that has hidden rows.
+    pub hidden_rows: Option<HiddenRows>,
+    /// Whether the import takes away what the file does not list. A sync always does.
+    pub is_complete: bool,
     pub limits: Limits,
     /// Applies only to OpenAPI documents.
     pub openapi: openapi::Options,
@@ -40,10 +46,36 @@ pub struct Layout {
     pub labels: LabelOptions,
     /// Applies only to stores: whether headers such as `Monday` hold opening hours.
     pub daily_hours: bool,
+    /// Applies only to stores.
+    pub time_zone_aliases: Vec<TimeZoneAlias>,
     pub deferral: Option<Deferral>,
     pub syntax: OptionSyntax,
     /// Guesses the columns of this kind of file, and reads it even if some are missing.
     pub survey: Option<ImportKind>,
+}
+
+/// What an import does with the rows that a workbook hides or filters out.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum HiddenRows {
+    /// Import them like the others.
+    Read,
+    /// Leave them out. This is refused where a missing row takes something away, as in a sync.
+    Skip,
+    /// Leave them out even then, as if they were deleted from the file.
+    Deleted,
+}
+
+impl HiddenRows {
+    pub const ALL: [Self; 3] = [Self::Read, Self::Skip, Self::Deleted];
+
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Read => "read",
+            Self::Skip => "skip",
+            Self::Deleted => "deleted",
+        }
+    }
 }
 
 /// What happens to an import's batches instead of being applied at once.
@@ -68,7 +100,7 @@ pub struct UserOptions {
     /// Whether to read headers such as `Store` and `Group`, which are otherwise ignored.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub staff_list: bool,
-    /// The time zone of dates that name none. By default it is `local` for a sync, and else UTC.
+    /// The time zone of dates that name none. By default it is `local`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub time_zone: Option<Zone>,
     /// Makes the file authoritative for the people in it.
@@ -147,6 +179,9 @@ impl Layout {
 
         if self.daily_hours && columns != STORE_COLUMNS {
             return invalid("daily-hours", format!("applies only to stores, not to {noun}"));
+        }
+        if !self.time_zone_aliases.is_empty() && columns != STORE_COLUMNS {
+            return invalid("time-zone-alias", format!("applies only to stores, not to {noun}"));
         }
         match self.users.first_given() {
             _ if is_user_file(columns) => self.check_user_options(),

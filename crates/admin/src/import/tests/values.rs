@@ -37,8 +37,6 @@ fn regional_settings_are_normalised_or_named_and_stored_ones_are_kept() {
         file.notes.lines("stores")[1..],
         [
             "  1 × time_zone normalised, such as `GMT+01:00 Europe/Oslo` to `Europe/Oslo` on line 3",
-            "  warning: line 4: time_zone: `Moon/Tycho` is not an IANA time zone, such as \
-             `Europe/London`, and is stored as written (2 rows)",
             "  1 × currency normalised, such as `nok` to `NOK` on line 3",
         ]
     );

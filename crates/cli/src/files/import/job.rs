@@ -4,7 +4,8 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use bailiwick_admin::import::{LabelOptions, UserOptions, openapi};
+use bailiwick_admin::import::{HiddenRows, LabelOptions, UserOptions, openapi};
+use bailiwick_admin::locale::TimeZoneAlias;
 use bailiwick_policy::ids::{OrgCode, RequestId, Tick};
 use bailiwick_policy::moment::moment;
 use serde::{Deserialize, Serialize};
@@ -58,6 +59,10 @@ pub struct Job {
     pub encoding: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sheet: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hidden_rows: Option<HiddenRows>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub time_zone_aliases: Vec<TimeZoneAlias>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub openapi: Option<openapi::Options>,
     /// The reason, for the audit log.
@@ -173,6 +178,8 @@ mod tests {
             delimiter: Some(','),
             encoding: Some("windows-1252".to_owned()),
             sheet: Some("North".to_owned()),
+            hidden_rows: Some(HiddenRows::Skip),
+            time_zone_aliases: vec!["EST=America/New_York".parse().expect("an alias")],
             openapi: None,
             reason: None,
             batches: 3,

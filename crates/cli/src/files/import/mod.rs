@@ -137,6 +137,7 @@ fn layout_from_flags(context: &Context<'_>, args: &Import) -> Layout {
         openapi: (&args.openapi).into(),
         users: (&args.users).into(),
         daily_hours: args.daily_hours,
+        time_zone_aliases: args.time_zone_alias.clone(),
         deferral: deferral(context),
         labels: (&args.labels).into(),
         syntax: if args.corrections.is_some() { OptionSyntax::Form } else { OptionSyntax::Flags },
@@ -162,8 +163,8 @@ fn check_format_flags(args: &Import, layout: &Layout) -> Result<(), CliError> {
     if !layout.ignored.is_empty() || !layout.defaults.is_empty() {
         return Err(usage("--ignore and --default do not apply to `import openapi`"));
     }
-    if layout.sheet.is_some() {
-        return Err(usage("--sheet does not apply to `import openapi`"));
+    if layout.sheet.is_some() || layout.hidden_rows.is_some() {
+        return Err(usage("--sheet and --hidden-rows do not apply to `import openapi`"));
     }
     Ok(())
 }
@@ -334,6 +335,8 @@ async fn new_job(
         delimiter: layout.delimiter.map(char::from),
         encoding: layout.encoding.map(|encoding| encoding.name().to_owned()),
         sheet: layout.sheet.clone(),
+        hidden_rows: layout.hidden_rows,
+        time_zone_aliases: layout.time_zone_aliases.clone(),
         openapi: (file.kind == ImportKind::OpenApi).then(|| layout.openapi.clone()),
         reason: context.common.reason.clone(),
         batches: batches.len(),

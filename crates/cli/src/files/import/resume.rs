@@ -160,6 +160,9 @@ fn layout_from_job(job: &Job) -> Result<Layout, ParseError> {
         delimiter: job.delimiter.and_then(|delimiter| u8::try_from(delimiter).ok()),
         encoding: job.encoding.as_deref().map(parse_encoding).transpose()?,
         sheet: job.sheet.clone(),
+        hidden_rows: job.hidden_rows,
+        is_complete: false,
+        time_zone_aliases: job.time_zone_aliases.clone(),
         limits: Limits::default(),
         openapi: job.openapi.clone().unwrap_or_default(),
     })

@@ -106,15 +106,39 @@ fn an_error_names_its_flag_or_its_remedy() {
 }
 
 #[test]
-fn suspicious_hours_are_questioned_by_the_change_and_by_lint() {
-    for (windows, question) in [
-        ("--open 'Mon-Fri 9:00-5:30'", "did you mean 17:30?"),
-        ("--open 'Mon-Sat 08:00-20:00' --open 'Wed 08:00-12:00'", "does not replace it"),
+fn a_night_in_a_condition_needs_its_marker_unless_it_is_stored() {
+    let fake = super::rules::shop();
+    let test = "time in Mon 09:00-05:30";
+    let create = "rule create night --group Cashiers --allow sale/void";
+    assert_fails(&fake, &format!("{create} --if '{test}'"), Exit::Usage, "`09:00-17:30`");
+
+    let policy = format!("rules: {{night: {{group: cashiers, allow: sale/void, if: ['{test}']}}}}");
+    let apply = format!("policy apply {} --yes", crate::tests::file(&fake, "night.yaml", &policy));
+    let refusal = crate::tests::in_acme::run(&fake, &apply).stderr;
+    assert!(refusal.contains("`09:00-05:30 overnight`"), "{refusal}");
+
+    done(&fake, &format!("{create} --if '{test} overnight'"));
+    done(&fake, &apply);
+    assert!(done(&fake, "export org").stdout.contains("09:00-05:30 overnight"));
+}
+
+#[test]
+fn ambiguous_hours_need_a_marker_unless_they_are_stored() {
+    for (windows, explicit, finding) in [
+        ("'Mon-Fri 9:00-5:30'", "'Mon-Fri 9:00-5:30 overnight'", "did you mean 17:30?"),
+        (
+            "'Mon-Sat 08:00-20:00' --open 'Wed 08:00-12:00'",
+            "'Mon-Sat 08:00-20:00' --open 'also Wed 08:00-12:00'",
+            "does not replace it",
+        ),
     ] {
         let fake = super::rules::shop();
-        let change = done(&fake, &format!("store hours set store:north-7 {windows}")).stderr;
-        let lint = done(&fake, "policy lint --json").stdout;
-        assert!(change.contains(question) && lint.contains(question), "{change}{lint}");
+        let set = |windows| format!("store hours set store:north-7 --open {windows}");
+        assert_fails(&fake, &set(windows), Exit::Usage, "ambiguous hours");
+
+        done(&fake, &set(explicit));
+        done(&fake, &set(windows));
+        assert!(done(&fake, "policy lint --json").stdout.contains(finding));
 
         let usual =
             "--open 'Mon-Fri 06:00-02:00' --open 'Sat 09:00-12:00' --open 'Sat 12:00-18:00'";

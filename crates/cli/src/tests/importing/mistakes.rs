@@ -1,37 +1,69 @@
 //! What an import says about misleading time zones, repeated errors and options without effect.
 
-use super::import_options::imported;
+use bailiwick_policy::command::{Command, Field, PutMode, StoreRow};
+use bailiwick_policy::version::ClusterVersion;
+
+use super::import_options::{fields, imported, refused};
 use crate::tests::access_rules::rules::shop;
 use crate::tests::in_acme::{done, run};
-use crate::tests::{assert_has, file};
+use crate::tests::{Exit, assert_has, file};
 
 #[test]
-fn a_fixed_offset_is_pointed_out_by_every_route_and_by_the_lint() {
-    let advice = "`EST` has no daylight saving time";
+fn a_misleading_or_unknown_time_zone_is_refused_by_every_route() {
     let fake = shop();
-    let policy = "stores: { albany-3: { name: Three, details: { time_zone: EST } } }";
+    for (zone, meant) in [("EST", "America/New_York"), ("PST", "America/Los_Angeles")] {
+        let policy = format!("stores: {{ a: {{ name: A, details: {{ time_zone: {zone} }} }} }}");
+        for line in [
+            format!("store create a --name A --time-zone {zone}"),
+            format!("--when 2h store edit north-7 --time-zone {zone}"),
+            format!("policy apply {} --yes", file(&fake, "policy.yaml", &policy)),
+        ] {
+            let seen = run(&fake, &line);
+            assert_ne!(seen.exit, Exit::Done, "{line}");
+            assert_has(&seen.stderr, &format!("probably `{meant}`"));
+        }
 
-    for seen in [
-        imported(&fake, "stores", "code,name,time_zone\nalbany-1,One,est\n"),
-        done(&fake, "store create albany-2 --name Two --time-zone EST"),
-        done(&fake, &format!("policy apply {} --yes", file(&fake, "policy.yaml", policy))),
-    ] {
-        assert_has(&seen.stderr, advice);
-        assert_has(&seen.stderr, "probably `America/New_York`");
+        let rows = format!("code,name,time_zone\nnorth-8,Eight,{zone}\n");
+        refused(&fake, "stores", &rows, &[meant, &format!("`--time-zone-alias {zone}=ZONE`")]);
+        imported(&fake, &format!("stores --time-zone-alias {zone}={meant}"), &rows);
+        assert_eq!(fields(&fake, "store show north-8", &["time_zone"]), meant);
     }
-    assert_has(&run(&fake, "policy lint").stdout, advice);
 
-    for (zone, expected) in
-        [("Etc/GMT+5", "it is UTC-5"), ("PST", "did you mean `America/Los_Angeles`?")]
-    {
-        assert_has(
-            &done(&fake, &format!("store edit albany-1 --time-zone {zone}")).stderr,
-            expected,
-        );
+    for zone in ["UTC", "HST", "America/Phoenix", "Etc/GMT+5"] {
+        assert_eq!(done(&fake, &format!("store edit north-7 --time-zone {zone}")).stderr, "");
     }
-    for zone in ["UTC", "HST", "America/Phoenix"] {
-        assert_eq!(done(&fake, &format!("store edit albany-1 --time-zone {zone}")).stderr, "");
+}
+
+#[test]
+fn a_stored_time_zone_stays_and_is_exported_explicitly() {
+    let fake = shop();
+    let version = fake.version();
+    fake.set_version(ClusterVersion::V1);
+    let row = StoreRow {
+        time_zone: Field::To("EST".into()),
+        ..StoreRow::new("north-7".parse().unwrap())
+    };
+    fake.given(Command::PutStores {
+        org: "acme".parse().unwrap(),
+        mode: PutMode::Edit,
+        rows: vec![row],
+    });
+    fake.set_version(version);
+
+    done(&fake, "store edit north-7 --name Albany");
+    imported(&fake, "stores", "code,name,time_zone\nnorth-7,Albany,EST\n");
+    for (export, apply) in [("org", "policy apply --yes"), ("stores", "import stores")] {
+        let path = file(&fake, if export == "org" { "org.yaml" } else { "stores.csv" }, "");
+        done(&fake, &format!("export {export} {path}"));
+        assert_has(&std::fs::read_to_string(&path).unwrap(), "Etc/GMT+5");
+        done(&fake, &format!("{apply} {path}"));
     }
+    assert_eq!(fields(&fake, "store show north-7", &["time_zone"]), "EST");
+    assert_has(&run(&fake, "policy lint").stdout, "`EST` has no daylight saving time");
+
+    done(&fake, "store edit north-7 --time-zone America/New_York");
+    done(&fake, &format!("undo {}", fake.revision().0));
+    assert_eq!(fields(&fake, "store show north-7", &["time_zone"]), "EST");
 }
 
 #[test]

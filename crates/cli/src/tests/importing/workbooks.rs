@@ -41,8 +41,8 @@ fn every_command_that_reads_a_table_refuses_a_huge_file() {
 #[test]
 fn regional_settings_are_normalised_or_named_in_a_warning() {
     let fake = Fake::acme();
-    let seen = imported(&fake, "stores", "code,name,time_zone,language\na,A,Moon/Tycho,NB_no\n");
-    assert!(seen.stderr.contains("warning: line 2: time_zone: `Moon/Tycho`"), "{}", seen.stderr);
+    let seen = imported(&fake, "stores", "code,name,currency,language\na,A,Krone,NB_no\n");
+    assert!(seen.stderr.contains("warning: line 2: currency: `Krone`"), "{}", seen.stderr);
     let seen = shelled(&fake, "--org acme store edit a --time-zone europe/oslo --currency kr");
     assert!(seen.stderr.contains("warning: `kr` is not an ISO 4217"), "{}", seen.stderr);
     let stored = fields(&fake, "store show a", &["time_zone", "language", "currency"]);

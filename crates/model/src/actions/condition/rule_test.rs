@@ -34,10 +34,12 @@ impl RuleTest {
         Ok(Self { lowered })
     }
 
-    /// The released form, which has no quotes around other tools' words for the subject.
+    /// The released form, which has no quotes around other tools' words for the subject, and
+    /// never says `overnight`.
     pub fn stored_text(&self) -> String {
         match self.lowered() {
             [test] if test.foreign_word_for_subject().is_some() => test.stored_text(),
+            [time @ Test::Time(_)] => time.stored_text(),
             _other => self.to_string(),
         }
     }
@@ -71,6 +73,8 @@ impl FromStr for WrittenRuleTest {
         let word = test.lowered().iter().find_map(Test::foreign_word_for_subject);
         let bare_word = word.filter(|_| !text.contains('"'));
         let problem = bare_word.map(|word| invalid(text, &compared_as_text(word)));
+        let problem =
+            problem.or_else(|| test.lowered().iter().find_map(|it| it.check_times().err()));
         Ok(Self { test, problem })
     }
 }

@@ -1,4 +1,7 @@
 //! Windows of local time, such as `08:00-12:00` and `Mon-Sat 08:00-20:00`.
+//!
+//! `09:00-05:30` is more often a mistake than a night, so people must add the word `overnight`. The
+//! stored form, which the alternate format `{:#}` writes, is released and never has that word.
 
 use std::fmt;
 use std::ops::Range;
@@ -15,6 +18,11 @@ const WEEK_MINUTES: u16 = 7 * DAY_MINUTES;
 const NOON: u16 = DAY_MINUTES / 2;
 /// Many shops close an hour or two after midnight, but few that open in the morning close later.
 const LATE_NIGHT: u16 = 3 * 60;
+/// The times that are twelve hours later if they lack `pm`.
+const REPEATED: Range<u16> = 60..NOON;
+/// The first time that only the 24-hour clock has.
+const ONE_PM: u16 = NOON + 60;
+const OVERNIGHT: &str = " overnight";
 
 /// The minutes that a wall clock shows since Monday 00:00.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -29,12 +37,22 @@ pub struct Window {
 }
 
 /// The hours that start on one day. They may cross midnight.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, Debug)]
 pub struct DayWindow {
     from: u16,
     /// The first minute after the window.
     to: u16,
+    /// Whether the text that it was parsed from probably meant other hours.
+    is_ambiguous: bool,
 }
+
+impl PartialEq for DayWindow {
+    fn eq(&self, other: &Self) -> bool {
+        (self.from, self.to) == (other.from, other.to)
+    }
+}
+
+impl Eq for DayWindow {}
 
 impl MinuteOfWeek {
     /// `None` if the time zone is unknown.
@@ -52,18 +70,37 @@ impl Window {
         self.starts().any(|start| (now + WEEK_MINUTES - start) % WEEK_MINUTES < self.hours.length())
     }
 
+    pub(crate) fn stored_text(&self) -> String {
+        format!("{self:#}")
+    }
+
     /// The hours that start on a date.
     pub(crate) fn on(&self, date: Date) -> Option<DayWindow> {
-        self.weekdays().any(|day| day == date.weekday()).then_some(self.hours)
+        self.has_day(date.weekday()).then_some(self.hours)
     }
 
     pub(crate) fn hours(&self) -> DayWindow {
         self.hours
     }
 
-    pub(crate) fn overlaps_on_a_day(&self, other: &Self) -> bool {
+    /// Whether it matters if one of two windows adds to the other on their common days, or
+    /// replaces it. Late opening on some of the other's days means the same in both readings.
+    pub(crate) fn conflicts_with(&self, other: &Self) -> bool {
         self.hours.overlaps(other.hours)
-            && self.weekdays().any(|day| other.weekdays().any(|it| it == day))
+            && self.weekdays().any(|day| other.has_day(day))
+            && !self.extends(other)
+            && !other.extends(self)
+    }
+
+    fn extends(&self, other: &Self) -> bool {
+        let (own, others) = (self.hours, other.hours);
+        self.weekdays().all(|day| other.has_day(day))
+            && own.from <= others.from
+            && others.from + others.length() <= own.from + own.length()
+    }
+
+    fn has_day(&self, day: u16) -> bool {
+        self.weekdays().any(|it| it == day)
     }
 
     /// The minutes at which the window opens or closes.
@@ -83,6 +120,10 @@ impl Window {
 }
 
 impl DayWindow {
+    pub(crate) fn stored_text(self) -> String {
+        format!("{self:#}")
+    }
+
     /// The window's minutes of the day on which it starts.
     pub(crate) fn before_midnight(self) -> Range<u16> {
         self.from..DAY_MINUTES.min(self.from + self.length())
@@ -93,10 +134,43 @@ impl DayWindow {
         0..(self.from + self.length()).saturating_sub(DAY_MINUTES)
     }
 
-    /// The closing time that was probably meant, if the window looks like `9:00-5:30`.
+    /// Fails if the hours were written in a way that probably means other ones.
+    pub fn check_unambiguous(self) -> Result<(), String> {
+        if !self.is_ambiguous {
+            return Ok(());
+        }
+        Err(match self.on_twelve_hour_clock() {
+            Some(intended) => format!(
+                "the times look like the 12-hour clock: write `{intended}`, or `{self}` if you do \
+                 mean the morning"
+            ),
+            None => format!(
+                "the times last until the next afternoon: correct them, or write `{self}` if they \
+                 are right"
+            ),
+        })
+    }
+
+    /// The closing time that was probably meant, if the window looks like `09:00-05:30`.
     pub(crate) fn intended_closing_time(self) -> Option<String> {
-        let is_doubtful = LATE_NIGHT <= self.to && self.to < self.from && self.from <= NOON;
-        is_doubtful.then(|| clock(self.to + NOON))
+        self.on_twelve_hour_clock().filter(|_| self.is_unusual_night()).map(|it| clock(it.to))
+    }
+
+    /// The hours that these times would mean if they only lacked `pm`.
+    fn on_twelve_hour_clock(self) -> Option<Self> {
+        let starts_after_noon = (REPEATED.start..LATE_NIGHT).contains(&self.from);
+        let from = if starts_after_noon { self.from + NOON } else { self.from };
+        (self.from < ONE_PM && REPEATED.contains(&self.to)).then_some(Self {
+            from,
+            to: self.to + NOON,
+            is_ambiguous: false,
+        })
+    }
+
+    /// Whether the window crosses midnight, and lasts for most of a day.
+    fn is_unusual_night(self) -> bool {
+        let earliest_end = if self.from < ONE_PM { LATE_NIGHT } else { NOON };
+        (earliest_end..self.from).contains(&self.to)
     }
 
     fn overlaps(self, other: Self) -> bool {
@@ -136,8 +210,8 @@ impl FromStr for DayWindow {
     }
 }
 
-as_text!(Window, "weekly hours such as `Mon-Sat 08:00-20:00`", to_string, str::parse);
-as_text!(DayWindow, "hours such as `08:00-12:00`", to_string, str::parse);
+as_text!(Window, "weekly hours such as `Mon-Sat 08:00-20:00`", stored_text, str::parse);
+as_text!(DayWindow, "hours such as `08:00-12:00`", stored_text, str::parse);
 
 fn parse_window(text: &str) -> Option<Window> {
     let (days, hours) = text.trim().split_once(' ')?;
@@ -157,10 +231,16 @@ fn parse_day(text: &str) -> Option<u16> {
 }
 
 fn parse_hours(text: &str) -> Option<DayWindow> {
-    let (from, to) = text.trim().split_once('-')?;
-    let hours = DayWindow { from: parse_time(from)?, to: parse_time(to)? };
+    let marked = text.trim().strip_suffix(OVERNIGHT);
+    let (from, to) = marked.unwrap_or(text).trim().split_once('-')?;
+    let mut hours = DayWindow { from: parse_time(from)?, to: parse_time(to)?, is_ambiguous: false };
 
-    (hours.from != hours.to && hours.from < DAY_MINUTES).then_some(hours)
+    // In `9:00-1:00`, the missing zero gives the 12-hour clock away.
+    let lacks_zero = to.len() < "00:00".len() && hours.on_twelve_hour_clock().is_some();
+    hours.is_ambiguous = marked.is_none() && (hours.is_unusual_night() || lacks_zero);
+
+    let is_marked_wrongly = marked.is_some() && hours.from < hours.to;
+    (hours.from != hours.to && hours.from < DAY_MINUTES && !is_marked_wrongly).then_some(hours)
 }
 
 fn parse_time(text: &str) -> Option<u16> {
@@ -190,13 +270,15 @@ impl fmt::Display for Window {
             }
         };
         let days: Vec<String> = self.days.iter().map(range).collect();
-        write!(f, "{} {}", days.join("|"), self.hours)
+        write!(f, "{} ", days.join("|"))?;
+        self.hours.fmt(f)
     }
 }
 
 impl fmt::Display for DayWindow {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}-{}", clock(self.from), clock(self.to))
+        let marker = if self.is_unusual_night() && !f.alternate() { OVERNIGHT } else { "" };
+        write!(f, "{}-{}{marker}", clock(self.from), clock(self.to))
     }
 }
 

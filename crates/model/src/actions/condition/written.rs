@@ -91,6 +91,7 @@ impl FromStr for WrittenTest {
                 abbreviate(text)
             )
         });
+        let problem = problem.or_else(|| test.check_times().err());
         Ok(Self { test, problem })
     }
 }

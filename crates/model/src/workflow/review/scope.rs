@@ -328,7 +328,7 @@ fn describe_rule(org: &OrgState, AccessRule { id, terms, .. }: &AccessRule) -> S
         words.push(limited("except", &terms.except, Bounds::ALWAYS));
     }
     if !terms.tests.is_empty() {
-        words.push(format!("if {}", terms.tests.iter().join(" and ")));
+        words.push(format!("if {}", terms.tests.iter().map(|it| it.stored_text()).join(" and ")));
     }
 
     format!("{} (rule {})", words.join(" "), org.written_id(id))

@@ -14,7 +14,6 @@ use bailiwick_model::place::Place;
 use bailiwick_model::place_set::PlaceSet;
 use bailiwick_model::state::OrgState;
 use bailiwick_model::temporary_places::has_time_left;
-use itertools::Itertools;
 
 use super::{entry_name, is_past};
 use crate::access::rules::list_rules;
@@ -45,7 +44,6 @@ const PREREQUISITES: [Prerequisite; 2] = [
 
 pub(crate) fn warnings(org: Transition<'_>, changes: &[Delta], actor: &Actor) -> Vec<Arc<str>> {
     let mut warnings = warn_of_past_dates(changes, org.after.tick);
-    warnings.extend(warn_of_flaws(changes));
     warnings.extend(warn_of_rules(org, changes, actor));
     warnings.into_iter().map(Arc::from).collect()
 }
@@ -59,25 +57,6 @@ fn warn_of_past_dates(changes: &[Delta], now: Tick) -> Vec<String> {
 
     let listed = past.into_iter().take(EXAMPLES_MAX);
     listed.map(|date| format!("{date} is in the past: check the year")).collect()
-}
-
-fn warn_of_flaws(changes: &[Delta]) -> Vec<String> {
-    let mut places: BTreeMap<String, BTreeSet<&Place>> = BTreeMap::new();
-    for change in changes {
-        let Some(Object::Hours(hours)) = &change.after else { continue };
-        for flaw in hours.opening.flaws() {
-            places.entry(flaw).or_default().insert(&hours.place);
-        }
-    }
-
-    let unlisted = places.len().saturating_sub(EXAMPLES_MAX);
-    let listed = places.into_iter().take(EXAMPLES_MAX);
-    let mut warnings: Vec<String> =
-        listed.map(|(flaw, places)| format!("at {}, {flaw}", list_items(places))).collect();
-    if unlisted > 0 {
-        warnings.push(format!("{unlisted} more windows look mistaken: `policy lint` lists them"));
-    }
-    warnings
 }
 
 fn warn_of_rules(org: Transition<'_>, changes: &[Delta], actor: &Actor) -> Vec<String> {
@@ -295,7 +274,6 @@ fn describe(opening: Option<&Opening>, date: Option<Date>) -> String {
         None if date.is_some() => "the weekly hours".to_owned(),
         None => "none".to_owned(),
         Some(opening) if opening.is_closed() => "closed".to_owned(),
-        Some(Opening::Weekly(windows)) => windows.iter().join(", "),
-        Some(Opening::Dated { windows, .. }) => windows.iter().join(", "),
+        Some(opening) => opening.written().join(", "),
     }
 }

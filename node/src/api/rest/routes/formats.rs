@@ -4,7 +4,7 @@ use axum::http::header::CONTENT_TYPE;
 use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
 use bailiwick_admin::backend::CallError;
-use bailiwick_admin::import::{ImportError, Layout, OptionSyntax, causes};
+use bailiwick_admin::import::{HiddenRows, ImportError, Layout, OptionSyntax, causes};
 use bailiwick_admin::parse::{parse_default, parse_delimiter, parse_encoding, parse_map};
 use bailiwick_admin::policy_file::PolicyFileError;
 use bailiwick_rpc::api::ApiError;
@@ -97,6 +97,8 @@ pub struct CsvLayout {
     encoding: Option<String>,
     /// The sheet of a workbook. The default is the only visible sheet with the required columns.
     sheet: Option<String>,
+    /// What to do with a workbook's hidden and filtered rows. By default such a file is refused.
+    hidden_rows: Option<HiddenRows>,
 }
 
 impl CsvLayout {
@@ -112,6 +114,7 @@ impl CsvLayout {
             delimiter: delimiter(self.delimiter)?,
             encoding: encoding.map_err(|error| Problem::invalid("encoding", error))?,
             sheet: self.sheet,
+            hidden_rows: self.hidden_rows,
             syntax: OptionSyntax::QueryParameters,
             ..Layout::default()
         })

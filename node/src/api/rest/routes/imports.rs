@@ -14,6 +14,7 @@ use serde::Deserialize;
 use serde_json::{Map, Value};
 
 use super::formats::{self, CSV, CsvLayout, TableOutput};
+use super::rules::parse_each;
 use crate::api::rest::table::JSON;
 use crate::api::rest::types::Where;
 use crate::api::rest::write::{Confirmation, FileWritten};
@@ -68,7 +69,7 @@ struct RowOptions {
     #[serde(default)]
     staff_list: bool,
     /// For users, the time zone of the dates: an IANA name, `UTC`, or `local` for each store's own.
-    /// The default is `local` for a sync, and otherwise `UTC`.
+    /// The default is `local`.
     time_zone: Option<String>,
     /// For users, makes the file the truth about the people in it, and ends their other jobs.
     #[serde(default)]
@@ -89,6 +90,9 @@ struct RowOptions {
     /// For stores, reads opening hours from a column for each day, such as `Monday`.
     #[serde(default)]
     daily_hours: bool,
+    /// For stores, `NAME=ZONE` says which time zone a name such as `EST` means.
+    #[serde(default)]
+    time_zone_alias: Vec<String>,
     /// For stores, `HEADER` or `KEY=HEADER` keeps a column as a label.
     #[serde(default)]
     label: Vec<String>,
@@ -228,6 +232,7 @@ async fn import_csv(
         users: options.for_users()?,
         labels: LabelOptions { named: options.label, all: options.all_labels },
         daily_hours: options.daily_hours,
+        time_zone_aliases: parse_each("time_zone_alias", &options.time_zone_alias)?,
         deferral: write.deferral(),
         ..layout.parse()?
     };

@@ -185,8 +185,22 @@ async fn operators_create_and_suspend_organisations() {
 #[tokio::test]
 async fn regional_settings_are_normalised_or_named_in_a_warning() {
     let node = with_stores(&["s1"]).await;
-    let body = json!({"time_zone": "Moon/Tycho", "currency": "nok"});
+    let body = json!({"time_zone": "europe/oslo", "currency": "kr"});
     let answer = node.send("PATCH stores/s1", body).await.expect(200);
-    assert_has(&answer.json, &json!({"time_zone": "Moon/Tycho", "currency": "NOK"}));
-    assert!(answer.header("x-bailiwick-warnings").contains("Tycho"));
+    assert_has(&answer.json, &json!({"time_zone": "Europe/Oslo", "currency": "kr"}));
+    assert!(answer.header("x-bailiwick-warnings").contains("ISO 4217"));
+}
+
+#[tokio::test]
+async fn a_time_zone_without_summer_time_is_refused_unless_an_import_says_what_it_means() {
+    let node = with_stores(&["s1"]).await;
+    let answer = node.send("PATCH stores/s1", json!({"time_zone": "EST"})).await;
+    assert_has(&answer.json, &json!({"code": "time_zone_invalid"}));
+
+    let import = async |query: &str| {
+        let request = node.request(&format!("POST imports/csv/stores{query}"));
+        request.body("code,name,time_zone\ns1,One,EST\n").send().await
+    };
+    assert!(import("").await.expect(422).text.contains("time_zone_alias="));
+    import("?time_zone_alias=EST%3DAmerica%2FNew_York").await.expect(200);
 }

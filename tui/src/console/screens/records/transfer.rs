@@ -60,6 +60,7 @@ pub fn import_args(kind: ImportKind) -> Import {
         users: UserImportFlags::default(),
         labels: LabelFlags::default(),
         daily_hours: false,
+        time_zone_alias: Vec::new(),
         openapi: OpenApiFlags::default(),
         dry_run: false,
         resume: None,

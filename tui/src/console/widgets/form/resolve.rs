@@ -5,11 +5,10 @@ use bailiwick_policy::report::list::Anchor;
 
 use super::field::{Choices, Day, Kind};
 use super::{FieldError, Form, suggest};
-use crate::console::abilities;
 use crate::console::model::Model;
 use crate::console::query::{Query, QueryKey};
 use crate::console::text_input::TextInput;
-use crate::time::{LOCAL, describe_day, describe_end, parse_ahead, parse_until, without_local};
+use crate::time::{describe_day, describe_end, parse_ahead, parse_until, without_local};
 
 /// The most IDs without a kind that are looked up for one form.
 const LOOKUPS_MAX: usize = 12;
@@ -126,7 +125,7 @@ fn canonical_value(model: &Model, form: &Form, at: usize, value: &str) -> Result
             if day == Day::Last {
                 check_order(model, form, value)?;
             }
-            canonical_day(model, value, day)
+            canonical_day(model, value)
         }
         Kind::Choice(choices) | Kind::Action(choices) => {
             Ok(find_choice(choices, value).unwrap_or(value).to_owned())
@@ -159,18 +158,12 @@ fn check_order(model: &Model, form: &Form, last: &str) -> Result<(), String> {
     }
 }
 
-/// Refuses a day in the past. Access starts and ends by the store's clock, unless the text names a
-/// time zone.
-fn canonical_day(model: &Model, text: &str, day: Day) -> Result<String, String> {
-    let end = parse_until(text)?;
-    if end.has_passed(Tick(model.wall_ms)) {
+/// Refuses a day in the past.
+fn canonical_day(model: &Model, text: &str) -> Result<String, String> {
+    if parse_until(text)?.has_passed(Tick(model.wall_ms)) {
         return Err(format!("{text} is in the past"));
     }
-
-    // A user who administers nothing cannot read a store's time zone.
-    let limits_access = matches!(day, Day::First | Day::Last);
-    let is_local = limits_access && !abilities::is_staff(model);
-    Ok(if is_local && end.lacks_zone() { format!("{text} {LOCAL}") } else { text.to_owned() })
+    Ok(text.to_owned())
 }
 
 /// A copy of the form with canonical texts, or the first invalid field and its error.
@@ -220,20 +213,20 @@ fn field_problem(
 pub fn meaning(model: &Model, form: &Form, at: usize) -> Option<String> {
     let text = canonical(model, form, at).ok().filter(|text| !text.is_empty())?;
     match form.field(at).kind {
-        Kind::Day(day) => describe_limit(&text, day == Day::First, Tick(model.wall_ms)),
+        Kind::Day(day) => describe_limit(&text, day, Tick(model.wall_ms)),
         _ => (text != values(form, at).join(",")).then(|| text.replace(',', ", ")),
     }
 }
 
-fn describe_limit(text: &str, is_start: bool, now: Tick) -> Option<String> {
+fn describe_limit(text: &str, kind: Day, now: Tick) -> Option<String> {
     let day = without_local(text);
-    let limit = if is_start {
+    let limit = if kind == Day::First {
         format!("from {}", describe_day(parse_ahead(day).ok()?.in_utc(now).ok()?, now))
     } else {
         format!("until {}", describe_end(parse_until(day).ok()?.in_utc(now).ok()?, now))
     };
 
-    let is_store_time = day != text;
+    let is_store_time = day != text || (kind != Day::Due && parse_ahead(day).ok()?.lacks_zone());
     if is_store_time {
         return Some(format!("{}, store time", limit.trim_end_matches(" UTC")));
     }

@@ -1,11 +1,12 @@
 //! Parses opening hours as they are published: OpenStreetMap's notation, and the English of store
 //! locators. Both are a list of rules, each with days and their hours.
 
+use bailiwick_policy::condition::DayWindow;
 use bailiwick_policy::name::abbreviate;
 
 use super::tokens::{Clock, Style, Token, lacks_meridiems, span, tokenize};
 use super::week::{DAY_MINUTES, NOON, Span, Week, clock};
-use super::{CLOSED, INHERIT};
+use super::{CLOSED, Findings, INHERIT};
 
 /// How OpenStreetMap's rules for some dates of the year start.
 const DATE_WORDS: [&str; 14] = [
@@ -30,18 +31,18 @@ struct Days {
     is_open_street_map: bool,
 }
 
-/// Parses the hours of a week. What cannot be kept or looks mistaken is added to `remarks`.
-pub(super) fn parse_week(cell: &str, remarks: &mut Vec<String>) -> Result<Week, String> {
+/// Parses the hours of a week.
+pub(super) fn parse_week(cell: &str, found: &mut Findings) -> Result<Week, String> {
     let cell = ["<br>", "<br/>", "<br />"]
         .iter()
         .fold(cell.to_owned(), |text, tag| text.replace(tag, "\n"));
-    let cell = without_comments(&cell, remarks);
+    let cell = without_comments(&cell, &mut found.remarks);
 
     let mut week = Week::default();
     let mut has_weekly_rule = false;
     for part in cell.split(';').map(str::trim).filter(|part| !part.is_empty()) {
         if is_for_dates(part) {
-            remarks.push(not_kept(part));
+            found.remarks.push(not_kept(part));
             continue;
         }
 
@@ -49,13 +50,13 @@ pub(super) fn parse_week(cell: &str, remarks: &mut Vec<String>) -> Result<Week, 
             if days.has_holidays {
                 let is_alone =
                     (days.weekdays.is_empty() || days.is_only_on_holidays) && position == 0;
-                remarks.push(not_kept(if is_alone { part } else { "PH" }));
+                found.remarks.push(not_kept(if is_alone { part } else { "PH" }));
             }
             if days.is_only_on_holidays {
                 continue;
             }
             if replaces_all(&week, &days, &spans, position) {
-                remarks.push(format!(
+                found.remarks.push(format!(
                     "`{}` replaces the earlier hours of its days: to keep both, separate them with \
                      a comma",
                     abbreviate(part)
@@ -64,7 +65,7 @@ pub(super) fn parse_week(cell: &str, remarks: &mut Vec<String>) -> Result<Week, 
             has_weekly_rule |= !days.weekdays.is_empty();
             apply(&mut week, &days, &spans, position);
         }
-        remarks.extend(doubtful_times(part));
+        check_times(part, found);
     }
 
     if !has_weekly_rule {
@@ -76,8 +77,8 @@ pub(super) fn parse_week(cell: &str, remarks: &mut Vec<String>) -> Result<Week, 
 }
 
 /// Parses the cell of one day.
-pub(super) fn parse_day(cell: &str, remarks: &mut Vec<String>) -> Result<Vec<Span>, String> {
-    remarks.extend(doubtful_times(cell));
+pub(super) fn parse_day(cell: &str, found: &mut Findings) -> Result<Vec<Span>, String> {
+    check_times(cell, found);
     match runs(&cell.replace(';', ","))?.as_slice() {
         [Run::Hours(spans)] => Ok(spans.clone()),
         _ => Err(format!(
@@ -88,36 +89,53 @@ pub(super) fn parse_day(cell: &str, remarks: &mut Vec<String>) -> Result<Vec<Spa
     }
 }
 
-/// Warns of ranges such as `9:00-1:00` and `11pm-6pm`. The cluster warns of those like `9:00-5:30`,
-/// but cannot tell these from ordinary hours once they are stored.
-pub(super) fn doubtful_times(text: &str) -> Vec<String> {
+/// Notes the ranges that may mean other hours than those that they are read as.
+pub(super) fn check_times(text: &str, found: &mut Findings) {
     let tokens = tokenize(&text.replace(';', ",")).unwrap_or_default();
-    let ranges = tokens.windows(3).filter_map(|range| match *range {
-        [Token::Time(from), Token::Dash, Token::Time(to)] => Some((from, to)),
-        _ => None,
-    });
-    ranges.filter_map(|(from, to)| describe_doubtful_range(from, to)).collect()
+
+    let mut rest = tokens.as_slice();
+    while let [first, following @ ..] = rest {
+        if let (Token::Time(from), [Token::Dash, Token::Time(to), after @ ..]) = (first, following)
+            && after.first() != Some(&Token::Overnight)
+            && let Some(read) = span(*from, *to)
+        {
+            found.remarks.extend(describe_assumption(*from, *to, read));
+            if let Err(cause) = check_unambiguous(*from, *to, read) {
+                let message = format!("ambiguous hours `{}`: {cause}", abbreviate(text));
+                found.ambiguity.get_or_insert(message);
+            }
+        }
+        rest = following;
+    }
 }
 
-fn describe_doubtful_range(from: Clock, to: Clock) -> Option<String> {
-    let read = span(from, to)?;
-    let [opens, closes] = [from.minutes, to.minutes].map(clock);
+/// Checks a range as if it were typed in a command, unless it says in which half of the day it ends.
+fn check_unambiguous(from: Clock, to: Clock, read: Span) -> Result<(), String> {
+    let ends_next_afternoon = read.to >= DAY_MINUTES + NOON;
+    if to.minutes > DAY_MINUTES || (to.style == Style::TwelveHour && !ends_next_afternoon) {
+        return Ok(());
+    }
 
+    let closes = clock(if read.to > DAY_MINUTES { read.to - DAY_MINUTES } else { read.to });
+    let lacks_zero =
+        matches!(to.style, Style::Minutes | Style::Hour) && from.style != Style::TwelveHour;
+    let closes = closes.strip_prefix('0').filter(|_| lacks_zero).unwrap_or(&closes);
+    format!("{}-{closes}", clock(read.from)).parse::<DayWindow>()?.check_unambiguous()
+}
+
+fn describe_assumption(from: Clock, to: Clock, read: Span) -> Option<String> {
+    let closes = clock(to.minutes);
     if lacks_meridiems(from, to) {
         return Some(format!(
             "the closing time {closes} has no `pm`, and is read as {}",
             clock(read.to)
         ));
     }
-    if read.to >= DAY_MINUTES + NOON {
-        return Some(format!("the store opens at {opens}, and closes at {closes} on the next day"));
-    }
 
-    // Times from 10:00 on have no leading zero on either clock.
-    let is_unpadded =
-        to.style == Style::Minutes && (from.style == Style::Minutes || to.minutes < 10 * 60);
-    let closes_early = to.minutes < 3 * 60 || (from.minutes < to.minutes && to.minutes < NOON);
-    (is_unpadded && closes_early && from.style != Style::TwelveHour).then(|| {
+    // Times from 10:00 on have no leading zero on either clock, so these cannot be refused.
+    let closes_before_noon =
+        [from.style, to.style] == [Style::Minutes; 2] && (10 * 60..NOON).contains(&read.to);
+    closes_before_noon.then(|| {
         format!("the store closes at {closes}: did you mean {}?", clock(to.minutes + NOON))
     })
 }
@@ -239,7 +257,7 @@ fn add_token(runs: &mut Vec<Run>, token: Token) {
         Token::Holidays => extend_days(runs, Days { has_holidays: true, ..Days::default() }),
         Token::AllDay => add_span(runs, Span::ALL_DAY),
         Token::Closed => runs.push(Run::Hours(Vec::new())),
-        Token::Dash | Token::Colon | Token::Comma | Token::Time(_) => {}
+        Token::Dash | Token::Colon | Token::Comma | Token::Time(_) | Token::Overnight => {}
     }
 }
 

@@ -73,6 +73,17 @@ fn an_export_restores_the_hours_elsewhere_and_sends_none_at_home() {
 }
 
 #[test]
+fn ambiguous_hours_that_are_stored_are_accepted_and_exported_explicitly() {
+    let source = backend();
+    let stored = run(&source, &format!("{HEADER}a,A,Mon-Sat 09:00-05:30 overnight\n"));
+
+    for cell in ["Mon-Sat 09:00-05:30", "Mo-Sa 09:00-05:30"] {
+        assert_eq!(run(&source, &format!("{HEADER}a,A,{cell}\n")), stored);
+    }
+    assert_eq!(run(&backend(), &export(&source)), stored);
+}
+
+#[test]
 fn other_columns_about_hours_are_ignored() {
     let backend = backend();
     let text = "code,name,Hours,Opening hours,Weekly hours\na,A,9 to 5,Mon 09:00-17:00,40\n";
@@ -86,6 +97,12 @@ fn errors_name_the_line_and_the_remedy() {
         ("a,A,9 to 5", "2: hours.weekly: invalid hours `9 to 5`"),
         ("a,A,9am-5pm 9am-6pm", "do not pair up"),
         ("a,A,Mon-Sat 7-10", "ambiguous"),
+        ("a,A,Mon-Sat 09:00-05:30", "write `09:00-17:30`, or `09:00-05:30 overnight`"),
+        ("a,A,Mo-Sa 09:00-05:30; PH off", "2: hours.weekly: ambiguous hours `Mo-Sa 09:00-05:30`"),
+        ("a,A,Saturday 9:00-1:00", "write `09:00-13:00`, or `09:00-01:00`"),
+        ("a,A,Saturday 7:00-9:00", "write `07:00-21:00`, or `07:00-09:00`"),
+        ("a,A,Sunday 11:00pm-6:00pm", "until the next afternoon"),
+        ("a,A,Mon-Sat 08:00-20:00; Wed 08:00-12:00", "write `also Wed 08:00-12:00`"),
         ("a,A,Mon-Sat 7-9pm", "ambiguous"),
         ("a,A,Mo-Su 00:00-00:00", "ambiguous"),
         ("a,A,Mon-Fri 9am-5pm except in winter", "`except` is not understood"),
@@ -154,6 +171,10 @@ fn published_hours_are_stored_in_the_usual_form() {
         ("Sat\n9-5pm\nSun\n1-5pm", "Sat 09:00-17:00; Sun 13:00-17:00"),
         ("Sun 01:00 - 05:00 PM", "Sun 13:00-17:00"),
         ("Store Hours: Sat 6am-10pmSun 7:30am 7pm", "Sat 06:00-22:00; Sun 07:30-19:00"),
+        ("Fr 09:00-29:30", "Fri 09:00-05:30 overnight"),
+        ("Friday 9am-5:30am", "Fri 09:00-05:30 overnight"),
+        ("Friday 09:00 - 05:30 (overnight)", "Fri 09:00-05:30 overnight"),
+        ("Mon 08:00-20:00; also Mon 19:00-22:00", "Mon 08:00-20:00; also Mon 19:00-22:00"),
         ("Sun-Tue 0900-1730", "Mon-Tue|Sun 09:00-17:30"),
     ] {
         assert_eq!(weekly(cell), (stored.to_owned(), String::new()), "{cell}");
@@ -172,9 +193,7 @@ fn what_is_not_kept_or_looks_mistaken_is_named_with_its_line() {
         ("Mo 08:00-18:00 \"ring; wait\"", "Mon 08:00-18:00", "the comment `ring; wait`"),
         ("Mo 08:00-12:00; Mo 14:00-18:00", "Mon 14:00-18:00", "separate them with a comma"),
         ("Sat 9:30-6, Sun 12-5", "Sat 09:30-18:00; Sun 12:00-17:00", "is read as 18:00"),
-        ("Sunday 11:00pm-6:00pm", "Sun 23:00-18:00", "closes at 18:00 on the next day"),
-        ("Sat 9:00-1:00", "Sat 09:00-01:00", "did you mean 13:00?"),
-        ("Saturday 7:00-9:00", "Sat 07:00-09:00", "did you mean 21:00?"),
+        ("Saturday 7:00-10:00", "Sat 07:00-10:00", "did you mean 22:00?"),
     ] {
         let (actual, warnings) = weekly(cell);
         assert_eq!(actual, stored, "{cell}");

@@ -42,6 +42,8 @@ pub(super) enum Token {
     Comma,
     AllDay,
     Closed,
+    /// Confirms that the range before it lasts until the next day.
+    Overnight,
 }
 
 /// A time as it is written.
@@ -203,6 +205,7 @@ fn token(word: &str) -> Option<Token> {
         "," | "&" | "and" | "/" | "|" | "•" | "·" => Token::Comma,
         "closed" | "off" => Token::Closed,
         "allday" => Token::AllDay,
+        "overnight" => Token::Overnight,
         "noon" | "midday" => fixed(NOON),
         "midnight" => fixed(0),
         "daily" | "everyday" => Token::Days(0, 6),

@@ -45,7 +45,7 @@ pub(super) fn describe(notes: &[ValueNote]) -> Vec<String> {
         }
 
         for ValueNote { value, line, rows, .. } in unknown.iter().take(WARNINGS_LISTED) {
-            let warning = setting.warning(value);
+            let Some(warning) = setting.warning(value) else { continue };
             let rows = counted(*rows, "row");
             lines.push(format!("warning: line {line}: {column}: {warning} ({rows})"));
         }

@@ -6,7 +6,6 @@ use bailiwick_policy::ids::Tick;
 use bailiwick_policy::name::abbreviate;
 use bailiwick_policy::place::{Bounds, Place};
 use jiff::civil::Date;
-use jiff::tz::TimeZone;
 
 use super::Findings;
 use super::stores::Stores;
@@ -14,6 +13,7 @@ use crate::import::converting::rows::users::{JobRow, UserImport};
 use crate::import::error::{RowError, RowErrorCode};
 use crate::import::recognising::columns::{END_DATE, START_DATE};
 use crate::import::recognising::dates::{DateOrder, DateParser};
+use crate::import::recognising::syntax::OptionSyntax;
 use crate::time::{StoreZones, TimeSpec, Zone, parse_ahead, parse_until};
 
 /// HR systems write a day in this year, or `0000-00-00`, where there is no date.
@@ -25,6 +25,7 @@ pub(super) struct Periods {
     parser: DateParser,
     zone: Zone,
     now: Tick,
+    syntax: OptionSyntax,
     store_zones: HashMap<Vec<Place>, StoreZones>,
 }
 
@@ -39,9 +40,8 @@ impl Periods {
             findings.notes.assumed.push(format!("dates are read with the {first} first"));
         }
 
-        let default = if options.sync.is_some() { Zone::Local } else { Zone::UTC };
-        let zone = options.time_zone.clone().unwrap_or(default);
-        Self { parser, zone, now, store_zones: HashMap::new() }
+        let zone = options.time_zone.clone().unwrap_or(Zone::Local);
+        Self { parser, zone, now, syntax: findings.layout.syntax, store_zones: HashMap::new() }
     }
 
     /// The period of a job at some places. It includes both days. A start that has passed is
@@ -80,7 +80,7 @@ impl Periods {
 
     /// Whether a date was meant to be local at a store that has no time zone.
     pub fn assumes_utc(&self) -> bool {
-        self.store_zones.values().any(|zones| zones.assumes_utc)
+        self.store_zones.values().any(StoreZones::assumes_utc)
     }
 
     fn limit(
@@ -103,12 +103,14 @@ impl Periods {
             Err(message) => return Err(message),
         };
 
-        let resolve = |zone: &TimeZone| time.resolve(self.now, zone);
         let instant = match &self.zone {
-            Zone::Named(zone) if !time.is_local() => resolve(zone),
+            Zone::Named(zone) if !time.is_local() => time.resolve(self.now, zone),
             Zone::Named(_) | Zone::Local => {
                 let zones = self.store_zones.entry(places.to_vec());
-                zones.or_insert_with(|| stores.time_zones(places)).resolve(resolve)
+                let zones = zones.or_insert_with(|| stores.time_zones(places));
+                let option = self.syntax.name("time-zone");
+                let remedy = |cause| format!("{cause}; `{option}` sets one for the whole file");
+                zones.instant(&time, self.now).map_err(remedy)
             }
         };
         instant.map(Some)

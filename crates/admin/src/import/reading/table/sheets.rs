@@ -12,7 +12,7 @@ use crate::import::reading::workbook::{
     self, Budget, Cell, CellType, Sheet, WorkbookError, cell_name,
 };
 use crate::import::recognising::columns::Column;
-use crate::import::recognising::layout::Layout;
+use crate::import::recognising::layout::{HiddenRows, Layout};
 use crate::import::recognising::search::{Candidate, HeaderSearch};
 use crate::import::recognising::wrong_file;
 
@@ -94,6 +94,7 @@ fn suggest_other_sheets(errors: &mut [RowError], sheets: &[Sheet], layout: &Layo
     if let Some(last) = errors.last_mut()
         && sheets.len() > 1
         && layout.sheet.is_none()
+        && last.code != RowErrorCode::HiddenRows
     {
         let option = layout.syntax.name("sheet");
         last.message.push_str(&format!("; choose another sheet with `{option}`: {}", list(sheets)));
@@ -214,6 +215,7 @@ fn read_sheet(
 
     let mut outside = CellTally::default();
     let mut dates = CellTally::default();
+    let mut hidden = Vec::new();
     for line in sheet.lines().filter(|line| *line > header_line) {
         let beyond = sheet.row(line).filter(|(index, _)| *index >= width);
         beyond.for_each(|(index, _)| outside.add(line, index));
@@ -230,6 +232,14 @@ fn read_sheet(
         }
         budget.spend(bytes + width * FIELD_BYTES).map_err(|error| vec![file_error(&error)])?;
 
+        let row: StringRecord = texts.collect();
+        if sheet.hides(line) && !table.is_blank_where_read(&row) {
+            hidden.push(line);
+            if layout.hidden_rows != Some(HiddenRows::Read) {
+                continue;
+            }
+        }
+
         let type_at = |index: usize| cells.get(index).copied().flatten().map(|cell| cell.kind);
         for index in text_columns.iter().filter(|index| !key_columns.contains(index)) {
             if type_at(*index) == Some(CellType::Date) {
@@ -237,7 +247,6 @@ fn read_sheet(
             }
         }
 
-        let row: StringRecord = texts.collect();
         table.push_row(line, &row, &text_columns, |index, text, suggested| {
             find_damage(type_at(index)?, text, key_columns.contains(&index), suggested)
         });
@@ -247,9 +256,36 @@ fn read_sheet(
         }
     }
 
+    table.assumed.extend(check_hidden_rows(&hidden, layout).map_err(|error| vec![error])?);
     table.assumed.extend(outside.describe("cell", "skipped right of the header"));
     table.assumed.extend(dates.describe("date", "read as YYYY-MM-DD"));
     Ok(table)
+}
+
+/// Returns a note on what became of the hidden rows. Fails unless the caller has chosen that: a
+/// filter may hide leavers, or only the rows that someone was not looking at.
+fn check_hidden_rows(lines: &[u64], layout: &Layout) -> Result<Option<String>, RowError> {
+    let Some(&first) = lines.first() else { return Ok(None) };
+    let rows = counted(lines.len() as u64, "hidden row");
+    let option = |choice: HiddenRows| layout.syntax.option("hidden-rows", choice.name());
+
+    let is_complete = layout.is_complete || layout.users.sync.is_some();
+    let alternative = match layout.hidden_rows {
+        Some(HiddenRows::Read) => return Ok(Some(format!("read {rows}"))),
+        None | Some(HiddenRows::Skip) if is_complete => format!(
+            "{} to take away what only they list, as if they were deleted",
+            option(HiddenRows::Deleted)
+        ),
+        Some(HiddenRows::Skip | HiddenRows::Deleted) => return Ok(Some(format!("skipped {rows}"))),
+        None => format!("{} to leave them out", option(HiddenRows::Skip)),
+    };
+
+    let message = format!(
+        "the sheet has {rows}, starting with this one: use {} to import hidden and filtered rows, \
+         or {alternative}",
+        option(HiddenRows::Read)
+    );
+    Err(RowError::new(first, "row", RowErrorCode::HiddenRows, message))
 }
 
 /// Marks the formulas without a result outside the text columns of the row that was just added.

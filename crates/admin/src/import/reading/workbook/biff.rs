@@ -1,5 +1,5 @@
 //! Walks the records of an xls workbook ([MS-XLS]) for what calamine does not provide: the number
-//! formats of cells, and a bound on the memory that reading the file takes.
+//! formats of cells, the hidden rows, and a bound on the memory that reading the file takes.
 //!
 //! [MS-XLS]: https://learn.microsoft.com/en-us/openspecs/office_file_formats/ms-xls/
 
@@ -19,6 +19,7 @@ const CELL_FORMAT: u16 = 0x00e0;
 const SHARED_STRINGS: u16 = 0x00fc;
 const SHARED_STRING_CELL: u16 = 0x00fd;
 const NUMBER: u16 = 0x0203;
+const ROW: u16 = 0x0208;
 const ARRAY_FORMULA: u16 = 0x0221;
 const COMPACT_NUMBER: u16 = 0x027e;
 const NUMBER_FORMAT: u16 = 0x041e;
@@ -32,7 +33,11 @@ const HEADER_BYTES: usize = 4;
 /// Where a formula's expression starts in its record, after its result.
 const EXPRESSION_OFFSET: usize = 20;
 
-/// The number formats of a workbook's cells.
+/// Where a row's flags are in its record, and the flag that hides it.
+const ROW_FLAGS_OFFSET: usize = 12;
+const ROW_IS_HIDDEN: u16 = 0x20;
+
+/// The number formats of a workbook's cells, and its hidden rows.
 #[derive(Default)]
 pub(super) struct Formats {
     /// The text of each custom number format.
@@ -43,6 +48,8 @@ pub(super) struct Formats {
     sheet_offsets: Vec<usize>,
     /// The custom number format of a cell, by its sheet's offset, its line and its column.
     of_cell: HashMap<(usize, u64, usize), u16>,
+    /// The hidden lines, by their sheet's offset.
+    hidden: HashMap<usize, Vec<u64>>,
 }
 
 impl Formats {
@@ -50,6 +57,19 @@ impl Formats {
     pub fn get(&self, sheet: usize, line: u64, column: usize) -> Option<&str> {
         let id = self.of_cell.get(&(*self.sheet_offsets.get(sheet)?, line, column))?;
         self.texts.get(id).map(String::as_str)
+    }
+
+    /// The hidden lines of the sheet with this index.
+    pub fn hidden_lines(&self, sheet: usize) -> &[u64] {
+        let lines = self.sheet_offsets.get(sheet).and_then(|offset| self.hidden.get(offset));
+        lines.map(Vec::as_slice).unwrap_or_default()
+    }
+
+    fn add_row(&mut self, sheet: usize, data: &[u8]) -> Option<()> {
+        if word(data, ROW_FLAGS_OFFSET)? & ROW_IS_HIDDEN != 0 {
+            self.hidden.entry(sheet).or_default().push(u64::from(word(data, 0)?) + 1);
+        }
+        Some(())
     }
 
     /// Records the format of a record's `nth` cell, which is at `offset` in the record.
@@ -103,6 +123,7 @@ pub(super) fn prepare(stream: &mut [u8], budget: &mut Budget) -> Result<Formats,
             SHEET => formats.sheet_offsets.extend(double_word(data, 0)),
             CELL_FORMAT => formats.of_cell_format.extend(word(data, 2)),
             NUMBER_FORMAT => _ = formats.add_text(data),
+            ROW => _ = formats.add_row(sheet, data),
             SHARED_STRINGS if !lengths.is_empty() => return Err(damaged("repeated string table")),
             SHARED_STRINGS => lengths = string_lengths(stream, &range),
             SHARED_STRING_CELL => {

@@ -82,6 +82,7 @@ fn read_rows(
     // One element can stand for many equal rows or cells.
     let mut lines = 1_u64..1;
     let mut column = 0_usize;
+    let mut is_hidden = false;
 
     loop {
         let tag = match xml.next_inner_event()? {
@@ -95,6 +96,7 @@ fn read_rows(
                 let repeats = count(&tag, "table:number-rows-repeated");
                 lines = lines.end..lines.end.saturating_add(repeats.into());
                 column = 0;
+                is_hidden = attribute(&tag, "table:visibility").is_some_and(|it| it != "visible");
             }
             "table:table-cell" | "table:covered-table-cell" => {
                 let repeats = count(&tag, "table:number-columns-repeated") as usize;
@@ -109,6 +111,9 @@ fn read_rows(
                 for line in lines.clone() {
                     for column in columns.clone() {
                         sheet.insert(line, column, cell.clone(), budget)?;
+                    }
+                    if is_hidden {
+                        sheet.hide(line);
                     }
                 }
             }

@@ -4,7 +4,7 @@ mod files;
 
 use self::files::{Biff, archive, ods, xlsx, xlsx_rows};
 use crate::import::limits::Limits;
-use crate::import::{ImportKind, Layout, RowErrorCode, Table, read_table};
+use crate::import::{HiddenRows, ImportKind, Layout, RowErrorCode, Table, read_table};
 
 const COLUMNS: [&str; 3] = ["code", "name", "zone"];
 
@@ -41,6 +41,55 @@ fn small() -> Layout {
 
 fn one_sheet(rows: &[&[&str]]) -> Vec<u8> {
     xlsx(&[("Open", "visible", &xlsx_rows(rows))])
+}
+
+/// The stores `a` and `b` in each format, with the row of `b` and an empty one hidden.
+fn with_hidden_row() -> [Vec<u8>; 3] {
+    let cells = [["code", "name"], ["a", "A"], ["b", "B"]];
+
+    let sheet = xlsx_rows(&[&cells[0], &cells[1], &cells[2], &[]]);
+    let sheet = sheet.replace("r='3'", "r='3' hidden='1'").replace("r='4'", "r='4' hidden='1'");
+
+    let cell = |text: &str| format!("<table:table-cell><text:p>{text}</text:p></table:table-cell>");
+    let row = |(texts, visibility): (&[&str; 2], &str)| {
+        let cells = texts.map(cell).concat();
+        format!("<table:table-row table:visibility='{visibility}'>{cells}</table:table-row>")
+    };
+    let table: String = cells.iter().zip(["visible", "visible", "filter"]).map(row).collect();
+
+    let mut biff = Biff::new(cells.as_flattened());
+    for string in 0..6 {
+        biff.text(string / 2, string % 2, string);
+    }
+    let sheets = [("Notes", "visible", "<sheetData/>"), ("Open", "visible", sheet.as_str())];
+    [xlsx(&sheets), ods(&table), biff.hide(2).hide(3).finish()]
+}
+
+#[test]
+fn hidden_rows_are_refused_until_an_option_says_what_they_mean() {
+    let with = |choice| Layout { hidden_rows: Some(choice), ..Layout::default() };
+    let complete = |choice| Layout { is_complete: true, ..with(choice) };
+
+    for bytes in with_hidden_row() {
+        let parts = ["3: row: the sheet has 1 hidden row,", "-rows read`", "-rows skip`"];
+        assert_refused(&bytes, &Layout::default(), &parts);
+        assert_eq!(rows_with(&bytes, &with(HiddenRows::Read)), ["2 a|A|", "3 b|B|"]);
+        assert_eq!(rows_with(&bytes, &with(HiddenRows::Skip)), ["2 a|A|"]);
+
+        assert_refused(&bytes, &complete(HiddenRows::Skip), &["`--hidden-rows deleted`"]);
+        assert_eq!(rows_with(&bytes, &complete(HiddenRows::Deleted)), ["2 a|A|"]);
+    }
+}
+
+#[test]
+fn a_sync_does_not_take_skipped_rows_for_deleted() {
+    let sheet = xlsx_rows(&[&["name", "email"], &["Al", "al@example.com"]]);
+    let bytes = xlsx(&[("Staff", "visible", &sheet.replace("r='2'", "r='2' hidden='true'"))]);
+    let mut layout = Layout { hidden_rows: Some(HiddenRows::Skip), ..Layout::default() };
+    layout.users.sync = Some(Default::default());
+
+    let error = read_table(&bytes, ImportKind::Users.columns(), "users", &layout).unwrap_err();
+    assert!(error.to_string().contains("`--hidden-rows deleted`"), "{error}");
 }
 
 #[test]

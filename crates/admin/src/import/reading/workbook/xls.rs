@@ -38,7 +38,7 @@ pub(super) fn read(
     Ok(sheets)
 }
 
-/// Reads the cells and the merged regions of the sheet with this index.
+/// Reads the cells, the hidden rows and the merged regions of the sheet with this index.
 fn read_cells(
     workbook: &mut Xls<Cursor<Vec<u8>>>,
     sheet: &mut Sheet,
@@ -56,6 +56,7 @@ fn read_cells(
         }
     }
 
+    formats.hidden_lines(index).iter().for_each(|line| sheet.hide(*line));
     for region in workbook.merge_cells_by_sheet_name(&sheet.name).map_err(damaged)? {
         let (first_line, column) = position(region.start);
         sheet.merge(column, first_line, position(region.end).0, budget)?;

@@ -3,7 +3,7 @@
 use bailiwick_admin::results::rules::HoursRecord;
 use bailiwick_policy::condition::Date;
 use bailiwick_policy::limits::HOURS_WINDOWS_MAX;
-use bailiwick_policy::model::hours::{Hours, HoursCommand, Opening};
+use bailiwick_policy::model::hours::{Hours, HoursCommand, WrittenOpening};
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::Object;
 use bailiwick_policy::place::Place;
@@ -12,7 +12,6 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::api::rest::representation::Replacement;
-use crate::api::rest::routes::rules::parse_each;
 use crate::api::rest::{
     Api, Call, Consistency, Deleted, Org, Page, Paging, Path, Problem, Query, Reading, Reply,
     Shown, Tagged, Update, Valid, Written,
@@ -109,12 +108,17 @@ async fn set(
     if date.is_some_and(|date| date != path.day) {
         return Err(Problem::invalid("date", "differs from the path, and cannot be changed"));
     }
-    let opening = match path.date()? {
-        None => Opening::Weekly(parse_each("open", &open)?),
-        Some(date) => Opening::Dated { date, windows: parse_each("open", &open)? },
-    };
+    let date = path.date()?;
+    let id = Hours::object_id(&org, &place, date);
 
-    let id = Hours::object_id(&org, &place, opening.date());
+    let stored = match update.snapshot().await?.stored(&id) {
+        Some(Object::Hours(hours)) => Some(hours.opening.clone()),
+        _none => None,
+    };
+    let opening = WrittenOpening::parse(date, &open)
+        .and_then(|written| written.accept(stored.as_ref()))
+        .map_err(|window| Problem::invalid(&format!("open[{}]", window.index), window.cause))?;
+
     let command = Mutation::Hours { org, place, request: HoursCommand::Set(opening) };
     let submitted = update.set_stored(&id, command.into_command()).await?;
     Ok(submitted.written(|applied| Shown::stored(applied, &id, view)))

@@ -107,6 +107,11 @@ impl Biff {
         self
     }
 
+    pub fn hide(&mut self, row: u16) -> &mut Self {
+        self.cells.extend(record(0x208, &words(&[row, 0, 0, 0xff, 0, 0, 0x120, 0x0f])));
+        self
+    }
+
     pub fn finish(&self) -> Vec<u8> {
         let start = |kind: u16| record(0x809, &words(&[0x600, kind, 0, 0, 0, 0, 0, 0]));
         let cell_format = |id: u16| record(0xe0, &words(&[0, id, 0, 0, 0, 0, 0, 0, 0, 0]));
