@@ -8,6 +8,7 @@ use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
 use bailiwick_policy::model::hours::Hours;
 use bailiwick_policy::object::Attachment;
 use bailiwick_policy::report::list::{Item, List};
+use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::{
     ApiError, OutcomeReply, PreviewReply, Receipt, RejectionBody, RowFault, SubmitReply,
     SubmitRequest,
@@ -33,6 +34,9 @@ pub trait Reader {
 
     /// Returns the cluster's current time.
     fn time(&self) -> impl Future<Output = Result<Tick, CallError>>;
+
+    /// Returns the cluster version, which decides what a change may store.
+    fn cluster_version(&self) -> impl Future<Output = Result<ClusterVersion, CallError>>;
 
     /// Returns whether the caller is an owner or a platform operator.
     fn is_owner(&self) -> impl Future<Output = Result<bool, CallError>>;

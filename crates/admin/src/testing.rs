@@ -15,7 +15,7 @@ use bailiwick_policy::report::attachments::visible_attachments;
 use bailiwick_policy::report::list::{self, Anchor, Item, List, ListQuery};
 use bailiwick_policy::report::preview::preview;
 use bailiwick_policy::state::State;
-use bailiwick_policy::version::VersionRange;
+use bailiwick_policy::version::{ClusterVersion, VersionRange};
 use bailiwick_rpc::api::{
     ApiError, OutcomeReply, PreviewReply, Receipt, RejectionBody, RowFault, SubmitReply,
     SubmitRequest, decode_command,
@@ -199,6 +199,10 @@ impl Reader for TestBackend {
 
     async fn time(&self) -> Result<Tick, CallError> {
         Ok(self.cluster().now())
+    }
+
+    async fn cluster_version(&self) -> Result<ClusterVersion, CallError> {
+        Ok(self.cluster().state.cluster_version)
     }
 
     async fn is_owner(&self) -> Result<bool, CallError> {

@@ -253,7 +253,7 @@ Columns (* = required):
              with a store's code or name. Each row is one job: a group at a store for a period.
              Either email or id is required. userRole is NAME:LEVEL. accessibleEntities lists
              places such as zone:north, separated by `;`. An import only adds jobs, unless
-             you add --sync. If active is `false`, the user is suspended. Files from
+             you add --sync. If active or Status says so, the user is suspended. Files from
              Entra ID, Google Workspace and Okta are recognised by their headers.
 
 `openapi` imports each operation as an endpoint. Its first tag is the resource, its operationId is

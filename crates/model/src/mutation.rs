@@ -49,8 +49,9 @@ pub enum Mutation {
     Expiring { command: Command, until: Tick },
     /// A change by a directory.
     Provision { org: OrgCode, request: Provision },
-    /// Suspends or resumes several users.
-    SetUsersActive { org: OrgCode, users: Vec<UserId>, active: bool },
+    /// Suspends or resumes several users. With `missing`, the only reason for the suspension is
+    /// that a sync's file does not list them, so a later sync may resume them.
+    SetUsersActive { org: OrgCode, users: Vec<UserId>, active: bool, missing: bool },
     /// Starts, refreshes or ends a sign-in.
     SignIn { org: OrgCode, request: SignInCommand, session: ProviderSession },
     /// Erases a suspended or removed user.

@@ -137,6 +137,7 @@ impl Object {
     pub fn min_version(&self) -> ClusterVersion {
         match self {
             Self::Attachment(attachment) => attachment.value.min_version(),
+            Self::User(user) if !user.more().sync.is_empty() => ClusterVersion::V6,
             Self::Rule(_) | Self::Hours(_) => ClusterVersion::V4,
             Self::AuditRetention(_) => ClusterVersion::V3,
             Self::Record(record) => match record.value {

@@ -38,8 +38,8 @@ pub(super) fn plan(
         Mutation::Provision { org, request } => {
             provision::plan(draft, submission.actor, org, request)
         }
-        Mutation::SetUsersActive { org, users, active } => {
-            users::set_active(draft, org, users, *active)
+        Mutation::SetUsersActive { org, users, active, missing } => {
+            users::set_active(draft, org, users, *active, *missing)
         }
         Mutation::SignIn { org, request, session } => sign_ins::plan(draft, org, request, *session),
         Mutation::EraseUser { org, id } => erasure::plan(draft, org, id),

@@ -219,7 +219,7 @@ pub(super) fn set_active(
         }
         (ObjectId::User(_, user), None) => return Err(not_found::user(user)),
         (ObjectId::User(..), Some(Object::User(o))) => {
-            Object::User(Arc::new(User { active, ..(*o).clone() }))
+            Object::User(Arc::new(o.with_active(active)))
         }
         (ObjectId::Application(_, id), None) => return Err(not_found::application(id)),
         (ObjectId::Application(..), Some(Object::Application(o))) => {

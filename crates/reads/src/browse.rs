@@ -86,6 +86,7 @@ fn whoami(cx: &Context, now: Tick) -> WhoAmI {
         cluster: cx.node().cluster.to_owned(),
         node: cx.node().id,
         now: Some(now),
+        cluster_version: Some(view.state.cluster_version),
     }
 }
 

@@ -259,6 +259,9 @@ pub struct WhoAmI {
     /// The node's current time. Compute durations from it, because the caller's clock may be wrong.
     #[serde(default)]
     pub now: Option<Tick>,
+    /// The cluster version of the node's state. `None` if the node does not report it.
+    #[serde(default)]
+    pub cluster_version: Option<ClusterVersion>,
 }
 
 /// A window of a list.

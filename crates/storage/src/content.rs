@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use bailiwick_model::object::{CredentialKind, Meta, Object, Secret};
+use bailiwick_model::object::{CredentialKind, Meta, Object, Secret, SyncMarks};
 use bailiwick_model::state::State;
 use sha2::{Digest, Sha256};
 
@@ -34,6 +34,7 @@ pub fn content_hash(state: &State) -> [u8; 32] {
             }
             // Like `Meta`, these record how the content came about.
             Object::Attachment(it) if it.value.kind().is_internal() => continue,
+            Object::User(user) => *user = Arc::new(user.with_sync_marks(SyncMarks::default())),
             Object::Tombstone(_)
             | Object::Record(_)
             | Object::Erasure(_)
@@ -48,7 +49,6 @@ pub fn content_hash(state: &State) -> [u8; 32] {
             | Object::Resource(_)
             | Object::Endpoint(_)
             | Object::Group(_)
-            | Object::User(_)
             | Object::Scope(_)
             | Object::Entity(_)
             | Object::Control(_)

@@ -20,7 +20,7 @@ use crate::types::{
 };
 
 pub(crate) mod issuers;
-mod people;
+pub(crate) mod people;
 pub(crate) mod proposals;
 
 pub(crate) fn id<T: std::str::FromStr>(text: &str) -> T

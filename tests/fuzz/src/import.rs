@@ -7,7 +7,7 @@ use bailiwick_policy::ids::{ObjectId, OrgCode, Tick};
 use bailiwick_policy::model::hours::Hours;
 use bailiwick_policy::object::Attachment;
 use bailiwick_policy::report::list::{Item, List};
-use bailiwick_rpc::api::RowFault;
+use bailiwick_rpc::api::{ClusterVersion, RowFault, VersionRange};
 use futures::executor::block_on;
 
 /// Reads a file, and checks that every row and error has a line that the file can contain.
@@ -46,6 +46,10 @@ impl Reader for EmptyOrg {
 
     async fn time(&self) -> Result<Tick, CallError> {
         Ok(Tick(0))
+    }
+
+    async fn cluster_version(&self) -> Result<ClusterVersion, CallError> {
+        Ok(VersionRange::SUPPORTED.max)
     }
 
     async fn is_owner(&self) -> Result<bool, CallError> {

@@ -24,7 +24,7 @@ use bailiwick_policy::ids::OrgCode;
 use self::parsed::{ParsedFile, Rows};
 use self::validate::{Validation, validate};
 use super::error::ImportError;
-use super::recognising::columns::GROUPS;
+use super::recognising::columns::PLACES;
 use super::recognising::kind::ImportKind;
 use super::recognising::layout::Layout;
 use crate::backend::Reader;
@@ -42,24 +42,13 @@ pub async fn read_and_validate(
 
     let is_needed = validation.needs_staff_list(&file);
     if is_needed || (file.notes.has_unread_jobs && file.notes.lists_existing_users) {
-        let mut as_staff_list = layout.clone();
-        as_staff_list.users.staff_list = true;
-        let staff_list = read(reader, org, kind, bytes, &as_staff_list).await?;
-        let staff_validation = validate(reader, org, &staff_list).await?;
+        layout.users.staff_list = true;
+        file = read(reader, org, kind, bytes, layout).await?;
+        validation = validate(reader, org, &file).await?;
 
-        // Without their stores, such groups would apply at the users' own places.
-        let reads_groups = file.notes.columns.iter().any(|(column, _)| *column == GROUPS);
-        match staff_validation.errors.first() {
-            // The file is valid without these columns, which may mean something else.
-            Some(error) if !is_needed && !reads_groups => file.notes.warnings.push(format!(
-                "the stores and groups are not imported, because the file is not a valid staff \
-                 list: line {error}"
-            )),
-            Some(_) | None => {
-                *layout = as_staff_list;
-                file = staff_list;
-                validation = staff_validation;
-            }
+        if !is_needed && !validation.errors.is_empty() {
+            let option = layout.syntax.option("ignore", PLACES);
+            file.notes.hints.push(format!("if this is not a staff list, add {option}"));
         }
     }
 

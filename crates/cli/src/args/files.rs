@@ -87,9 +87,6 @@ pub struct UserImportFlags {
     /// With --sync: remove nobody from this user group (repeatable)
     #[arg(long, value_name = "GROUP", requires = "sync")]
     pub keep_group: Vec<String>,
-    /// With --sync: end the loans that no row lists
-    #[arg(long, requires = "sync")]
-    pub end_loans: bool,
     /// With --sync: stop if more people would leave [default: 5, or a tenth of the staff if that is
     /// more]
     #[arg(long, value_name = "N", requires = "sync")]
@@ -99,7 +96,7 @@ pub struct UserImportFlags {
 /// The value of `--missing`.
 #[derive(ValueEnum, Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Missing {
-    /// Suspend them
+    /// Suspend them, until a sync lists them again
     Suspend,
 }
 
@@ -111,7 +108,6 @@ impl From<&UserImportFlags> for UserOptions {
                 .and(flags.selector.as_ref())
                 .map(|it| it.as_str().to_owned()),
             keep_groups: flags.keep_group.clone(),
-            end_loans: flags.end_loans,
             max_leavers: flags.max_leavers,
         });
         Self {

@@ -7,11 +7,12 @@ use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
 use bailiwick_policy::model::hours::Hours;
 use bailiwick_policy::object::Attachment;
 use bailiwick_policy::report::list::{Item, List};
+use bailiwick_policy::version::{ClusterVersion, WRITABLE_MIN};
 use bailiwick_rpc::api::{
     At, AttachmentsRequest, OutcomeReply, PreviewReply, PreviewRequest, RowFault, SubmitRequest,
     TestChecksReply, TestChecksRequest, encode_command,
 };
-use bailiwick_rpc::call::{DiffRequest, FaultsRequest, OutcomeRequest};
+use bailiwick_rpc::call::{DiffRequest, FaultsRequest, OutcomeRequest, WhoAmIRequest};
 
 use crate::context::{Context, attachments, no_older};
 use crate::exit::CliError;
@@ -39,6 +40,11 @@ impl Reader for Context<'_> {
 
     async fn time(&self) -> Result<Tick, CallError> {
         self.now().await.map_err(call_error)
+    }
+
+    async fn cluster_version(&self) -> Result<ClusterVersion, CallError> {
+        let reported = self.api.call(WhoAmIRequest::new()).await?.cluster_version;
+        Ok(reported.unwrap_or(WRITABLE_MIN))
     }
 
     async fn is_owner(&self) -> Result<bool, CallError> {

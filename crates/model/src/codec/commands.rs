@@ -46,20 +46,43 @@ const LEVELS_MAX: usize = 4;
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub(super) enum Wrapped {
     Provision(Provision),
-    SetUsersActive { users: Vec<UserId>, active: bool },
+    SetUsersActive {
+        users: Vec<UserId>,
+        active: bool,
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        missing: bool,
+    },
     SignIn(SignInCommand),
-    EraseUser { id: UserId },
+    EraseUser {
+        id: UserId,
+    },
     AssignGroupSets(AssignGroupSets),
     Widen(Widening),
     Schedule(ScheduleCommand),
     Review(ReviewCommand),
-    SignInWithSession { request: SignInCommand, session: ProviderSession },
-    RecordReview { id: ReviewId },
-    SetAuditRetention { days: Option<u32> },
-    PruneAudit { floor: Floor, newest: Tick },
+    SignInWithSession {
+        request: SignInCommand,
+        session: ProviderSession,
+    },
+    RecordReview {
+        id: ReviewId,
+    },
+    SetAuditRetention {
+        days: Option<u32>,
+    },
+    PruneAudit {
+        floor: Floor,
+        newest: Tick,
+    },
     Reassign(Reassignment),
-    Rule { id: RuleId, request: RuleCommand },
-    Hours { place: Place, request: HoursCommand },
+    Rule {
+        id: RuleId,
+        request: RuleCommand,
+    },
+    Hours {
+        place: Place,
+        request: HoursCommand,
+    },
     PlaceMembers(PlaceMembers),
     MayAssign(EditMayAssign),
     ReadmitUser {
@@ -126,8 +149,8 @@ impl Mutation {
             }
             Self::Expiring { command, until } => return command.with_expiry(until),
             Self::Provision { org, request } => (org, Wrapped::Provision(request)),
-            Self::SetUsersActive { org, users, active } => {
-                (org, Wrapped::SetUsersActive { users, active })
+            Self::SetUsersActive { org, users, active, missing } => {
+                (org, Wrapped::SetUsersActive { users, active, missing })
             }
             Self::SignIn { org, request, session } if session == ProviderSession::default() => {
                 (org, Wrapped::SignIn(request))
@@ -274,8 +297,8 @@ impl Decoder {
     fn wrapped(self, org: OrgCode, wrapped: Wrapped) -> Result<Mutation, Rejection> {
         Ok(match wrapped {
             Wrapped::Provision(request) => Mutation::Provision { org, request },
-            Wrapped::SetUsersActive { users, active } => {
-                Mutation::SetUsersActive { org, users, active }
+            Wrapped::SetUsersActive { users, active, missing } => {
+                Mutation::SetUsersActive { org, users, active, missing }
             }
             Wrapped::SignIn(request) => {
                 Mutation::SignIn { org, request, session: ProviderSession::default() }

@@ -221,7 +221,7 @@ impl Mutation {
     pub fn suspended(&self) -> Vec<ObjectId> {
         match self {
             Self::Basic(Command::Suspend { target }) => vec![target.clone()],
-            Self::SetUsersActive { org, users, active: false } => {
+            Self::SetUsersActive { org, users, active: false, .. } => {
                 users.iter().map(|user| ObjectId::User(org.clone(), user.clone())).collect()
             }
             Self::Basic(_)

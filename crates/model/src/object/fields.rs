@@ -45,7 +45,7 @@ structs! {
     object::Group { org, id, name, description, kind, active, wildcard, grants, meta }
     access::Grant { resource, class, levels, narrow }
     object::User { org, id, name, user_type, active, meta, more }
-    people::UserMore { email, audience, places, designation, groups, sets, roles, profile }
+    people::UserMore { email, audience, places, designation, groups, sets, roles, profile, sync }
     people::Designation { name, level }
     people::Membership { group, bounds }
     place::Bounds { not_before, not_after }
@@ -199,4 +199,10 @@ structs! {
     intent::IntendedRule { id, group, allow, property }
     local_limits::LocalLimits { limits, derived, exceptions }
     local_limits::LocalLimit { place, bounds, amount }
+}
+
+// Cluster version 6, with `UserMore::sync`.
+structs! {
+    people::SyncMarks { jobs, missing }
+    people::SyncedJob { group, place, until }
 }

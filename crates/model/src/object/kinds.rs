@@ -359,6 +359,18 @@ impl User {
         let more = (more != UserMore::default()).then(|| Arc::new(more));
         Self { more, ..self.clone() }
     }
+
+    /// Returns the user with other marks of a sync.
+    pub fn with_sync_marks(&self, sync: SyncMarks) -> Self {
+        self.with_more(UserMore { sync, ..self.more().clone() })
+    }
+
+    /// Returns the user, suspended or resumed. This overrules a sync that has suspended them as
+    /// missing, so that the sync does not lift the new suspension.
+    pub fn with_active(&self, active: bool) -> Self {
+        let marks = SyncMarks { missing: false, ..self.more().sync.clone() };
+        Self { active, ..self.with_sync_marks(marks) }
+    }
 }
 
 /// Who authenticates with a credential.

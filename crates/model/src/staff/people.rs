@@ -1,6 +1,7 @@
 //! Users, their group memberships and assignments; the bundles that are assigned: access controls,
 //! permission sets, roles; and applications, which hold roles as users do.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::Arc;
 
@@ -194,6 +195,8 @@ pub struct UserMore {
     pub roles: Vec<RoleGrant>,
     /// Parts of the user's name, and a telephone number.
     pub profile: Profile,
+    #[serde(default, skip_serializing_if = "SyncMarks::is_empty")]
+    pub sync: SyncMarks,
 }
 
 impl UserMore {
@@ -201,6 +204,31 @@ impl UserMore {
     pub fn places_named(&self) -> usize {
         self.places.len() + self.sets.iter().map(|grant| grant.places.len()).sum::<usize>()
     }
+}
+
+/// What a sync with an HR file has done to a user, so that a later sync can take it back (UM-18).
+/// No decision reads it, and neither exports nor followers have it.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct SyncMarks {
+    /// The placed memberships with an end that rows gave, which would otherwise look like loans. A
+    /// sync replaces all other memberships, whatever their origin.
+    pub jobs: BTreeSet<SyncedJob>,
+    /// Whether the user is suspended only because a file did not list them.
+    pub missing: bool,
+}
+
+impl SyncMarks {
+    pub fn is_empty(&self) -> bool {
+        self.jobs.is_empty() && !self.missing
+    }
+}
+
+/// A placed membership as a row gave it. It may have been changed or removed since.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub struct SyncedJob {
+    pub group: UserGroupId,
+    pub place: Place,
+    pub until: Tick,
 }
 
 /// Parts of a person's name, and a telephone number. No decision reads them.

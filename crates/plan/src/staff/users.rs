@@ -15,6 +15,7 @@ use bailiwick_model::object::*;
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::{Bounds, Place};
 use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::version::ClusterVersion;
 
 use super::temporary_places;
 use crate::draft::Draft;
@@ -68,11 +69,24 @@ pub(crate) fn set_active(
     org: &OrgCode,
     users: &[UserId],
     active: bool,
+    missing: bool,
 ) -> Result<(), Rejection> {
+    if missing {
+        draft.state.cluster_version.require(ClusterVersion::V6)?;
+    }
     rows::check_row_count(users.len())?;
-    BTreeSet::from_iter(users).into_iter().try_for_each(|user| {
-        crate::orgs::set_active(draft, &ObjectId::User(org.clone(), user.clone()), active)
-    })
+
+    let state = org_of(draft.state, org)?;
+    for id in BTreeSet::from_iter(users) {
+        let user = state.users.get(id).ok_or_else(|| not_found::user(id))?;
+        let mut changed = user.with_active(active);
+        // A user whom somebody has suspended since the sync read them must stay suspended.
+        if missing && !active && (user.active || user.more().sync.missing) {
+            changed = changed.with_sync_marks(SyncMarks { missing, ..user.more().sync.clone() });
+        }
+        draft.put(Object::User(Arc::new(changed)));
+    }
+    Ok(())
 }
 
 /// Tells an admin that they cannot take a suspension back (UM-3).

@@ -556,7 +556,11 @@ pub(super) fn user_part(org: &OrgState, user: &User) -> UserPart {
     }
 }
 
-pub(super) fn user(org: &OrgCode, id: &UserId, part: &UserPart) -> Result<User, BadDocument> {
+pub(super) fn user(org: &OrgState, id: &UserId, part: &UserPart) -> Result<User, BadDocument> {
+    // No file has the marks of a sync, so they stay.
+    let mut sync = org.users.get(id).map(|user| user.more().sync.clone()).unwrap_or_default();
+    sync.missing &= part.suspended;
+
     let at = |field: &str| format!("users.{id}.{field}");
     let more = UserMore {
         email: part.email.clone(),
@@ -573,12 +577,13 @@ pub(super) fn user(org: &OrgCode, id: &UserId, part: &UserPart) -> Result<User, 
             bounds: one.bounds(),
         })?,
         profile: part.profile.clone(),
+        sync,
     };
 
     let name = part.name.clone();
     let active = !part.suspended;
     let blank = User {
-        org: org.clone(),
+        org: org.org.org.clone(),
         id: id.clone(),
         name,
         user_type: part.user_type,

@@ -251,7 +251,7 @@ impl Document {
         let (owners, others): (Vec<_>, Vec<_>) =
             self.users.iter().partition(|(_, part)| is_active_owner(part));
         for (id, part) in owners.into_iter().chain(others) {
-            let user = user(&to.code, id, part)?;
+            let user = user(org, id, part)?;
             temporary_places::put_user(org, user, to)?;
         }
         Ok(())

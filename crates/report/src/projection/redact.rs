@@ -125,6 +125,7 @@ impl Redactor {
                 blank!(it);
                 let mut more = it.more().clone();
                 (more.designation, more.profile) = (None, Profile::default());
+                more.sync = Default::default();
                 more.email = more.email.filter(|_| self.has_emails);
                 more.places.retain(|place| self.places.contains(place));
                 self.sets(&mut more.sets);

@@ -55,7 +55,24 @@ pub(super) fn more() -> UserMore {
             last: Some("Onymous".into()),
             mobile: None,
         },
+        sync: SyncMarks::default(),
     }
+}
+
+/// A user with both marks of a sync.
+pub(crate) fn synced_user() -> Object {
+    let place = Place::Store(id("north-8"));
+    let job = SyncedJob { group: id("pickers"), place, until: Tick(1_700_000_200_000) };
+    let sync = SyncMarks { jobs: [job].into(), missing: true };
+    Object::User(Arc::new(User {
+        org: org(),
+        id: id("ann"),
+        name: id("Ann"),
+        user_type: UserType::Standard,
+        active: false,
+        meta: meta(),
+        more: Some(Arc::new(UserMore { sync, ..more() })),
+    }))
 }
 
 fn grants() -> Vec<ModuleGrant> {

@@ -159,6 +159,14 @@ fn issuers_of_tokens() {
 }
 
 #[test]
+fn the_marks_of_a_sync() {
+    let object = sample::people::synced_user();
+    let value = golden("object-user-v6-synced", &keys::object::value(&object));
+    assert_eq!(object.min_version(), ClusterVersion::V6);
+    assert_eq!(keys::object::decode(&keys::object::key(&object.id()), &value), Ok(object));
+}
+
+#[test]
 fn the_audit_retention() {
     let floor = Some(Floor { revision: Revision(7), head: [4; 32] });
     let (value, meta) = (Retention { days: Some(400), floor }, Meta::default());

@@ -18,7 +18,7 @@ use bailiwick_policy::report::list::{self, Anchor, Item, List, ListQuery};
 use bailiwick_policy::state::State;
 use bailiwick_reads::browse;
 use bailiwick_reads::preview::row_faults;
-use bailiwick_rpc::api::{ApiError, RowFault};
+use bailiwick_rpc::api::{ApiError, ClusterVersion, RowFault};
 
 pub(super) struct OrgView {
     pub view: Arc<PolicyView>,
@@ -95,6 +95,10 @@ impl Reader for OrgView {
 
     async fn time(&self) -> Result<Tick, CallError> {
         Ok(wall_clock())
+    }
+
+    async fn cluster_version(&self) -> Result<ClusterVersion, CallError> {
+        Ok(self.view.state.cluster_version)
     }
 
     async fn is_owner(&self) -> Result<bool, CallError> {

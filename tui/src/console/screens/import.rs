@@ -45,13 +45,6 @@ const KEEP_GROUP: FormField =
     FormField::text("Keep groups", "In a sync: the user groups that nobody leaves, with commas.")
         .extra()
         .flag("--keep-group");
-const END_LOANS: FormField = FormField::choice(
-    "End loans",
-    "In a sync: for the loans that no row lists.",
-    &[("off", "they stay"), ("on", "they end")],
-)
-.extra()
-.flag("--end-loans");
 const MAX_LEAVERS: FormField = FormField::text(
     "Max leavers",
     "A sync stops if more people would leave. Empty means 5, or a tenth of the staff.",
@@ -115,17 +108,8 @@ const ENCODING: FormField =
         .flag("--encoding");
 
 /// The fields for a file of users.
-const USER_FIELDS: [FormField; 9] = [
-    SYNC,
-    SUSPEND_MISSING,
-    KEEP_GROUP,
-    END_LOANS,
-    MAX_LEAVERS,
-    PROVIDER,
-    REACTIVATE,
-    DATE_ORDER,
-    TIME_ZONE,
-];
+const USER_FIELDS: [FormField; 8] =
+    [SYNC, SUSPEND_MISSING, KEEP_GROUP, MAX_LEAVERS, PROVIDER, REACTIVATE, DATE_ORDER, TIME_ZONE];
 
 #[derive(Clone, Debug, Default)]
 pub struct Wizard {
@@ -305,14 +289,11 @@ fn parse_user_flags(form: &Form, kind: ImportKind) -> Result<UserImportFlags, St
         missing: selector.as_ref().map(|_| Missing::Suspend),
         selector,
         keep_group: line(KEEP_GROUP).list(),
-        end_loans: line(END_LOANS).parse(parse_switch)?.unwrap_or_default(),
         max_leavers: line(MAX_LEAVERS).parse(str::parse::<u64>)?,
     };
 
-    let needs_sync = flags.missing.is_some()
-        || !flags.keep_group.is_empty()
-        || flags.end_loans
-        || flags.max_leavers.is_some();
+    let needs_sync =
+        flags.missing.is_some() || !flags.keep_group.is_empty() || flags.max_leavers.is_some();
     if needs_sync && !flags.sync {
         return Err("Sync: turn it on, or clear the fields that apply only to a sync".to_owned());
     }

@@ -361,7 +361,12 @@ fn status_change(org: &OrgCode, users: &[UserId], active: bool) -> Staged {
     let verb = if active { "resume" } else { "suspend" };
     let title = format!("{verb} {}", counted(users.len() as u64, "user"));
 
-    let mutation = Mutation::SetUsersActive { org: org.clone(), users: users.to_vec(), active };
+    let mutation = Mutation::SetUsersActive {
+        org: org.clone(),
+        users: users.to_vec(),
+        active,
+        missing: false,
+    };
     Staged::new(title, mutation.into_command())
 }
 

@@ -51,6 +51,7 @@ pub enum UserNote {
     StillSuspended,
     DateLifted,
     LoansEnded,
+    LoansKept,
     Skipped,
     /// Lists the matching identifiers instead of IDs.
     Removed,
@@ -79,6 +80,7 @@ impl UserNote {
             Self::Rehire => "rehires",
             Self::DateLifted => "date_lifted",
             Self::LoansEnded => "loans_ended",
+            Self::LoansKept => "loans_kept",
             Self::Skipped => "skipped",
             Self::Removed => "removed",
             Self::IdRetired => "id_retired",
@@ -94,7 +96,7 @@ impl UserNote {
             Self::IdKept => "known by their address, so their ID is kept",
             Self::AddressKept => "known by their sign-in name, which stays their address",
             Self::AddressChanged => "known by their external ID, and given a new address",
-            Self::DatesUnused => "dates not applied, because the row names no group",
+            Self::DatesUnused => "a row with dates but no group adds no further place",
             Self::PeriodKept => "already in the group with other dates, which stay",
             Self::PeriodOver => "not added to the group, because the end date has passed",
             Self::RowInactive => "an inactive row grants nothing, but another row is active",
@@ -111,7 +113,8 @@ impl UserNote {
                 "get a job without a start or an end, in place of a membership that had one"
             }
             Self::LoansEnded => "a loan ends, or ends earlier",
-            Self::Skipped => "skipped, as an owner, a service account or a removed user",
+            Self::LoansKept => "keep a loan that no row lists",
+            Self::Skipped => "skipped, as an owner or a service account",
         }
     }
 }

@@ -58,6 +58,7 @@ fn parse_as<R: Row>(
 
     let mut collector = Collector::new(errors);
     note_header(&mut collector.notes, &table, R::COLUMNS, layout);
+    collector.errors.extend(table.header.check_unread_limits(R::COLUMNS, layout));
 
     let mut defaulted = HashSet::new();
     for record in &table.records {
@@ -111,8 +112,7 @@ fn note_header(notes: &mut Notes, table: &Table, columns: &[Column], layout: &La
     notes.hints = header.hints(columns, layout);
     notes.has_unread_staff_columns = !header.unread_staff_headers(columns, layout).is_empty();
     notes.has_unread_jobs = header.has_unread_jobs(columns, layout);
-    notes.warnings = header.warn_of_unread_ends(columns, layout);
-    notes.warnings.extend(idle_options::warnings(header, layout));
+    notes.warnings = idle_options::warnings(header, layout);
 
     let read = header.indexes.iter().map(|(column, _)| *column);
     notes.columns = read.filter_map(|it| Some((it, header.name_of(it)?.to_owned()))).collect();

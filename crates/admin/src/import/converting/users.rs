@@ -58,12 +58,14 @@ pub(super) async fn resolve(
             defaulted.remove(&(row.line, column));
         }
     }
+
+    let mut jobs = JobReader::new(reader, org, rows, &existing, &mut findings).await?;
     if layout.users.sync.is_some() {
+        sync::dismiss_past_leavers(rows, &mut jobs);
         sync::skip_exempt_users(rows, &existing, &mut findings);
     }
     compare_details(rows, &existing, &mut findings);
 
-    let mut jobs = JobReader::new(reader, org, rows, &existing, &mut findings).await?;
     match &layout.users.sync {
         Some(options) => {
             let leavers = sync::compare(reader, org, rows, options, &mut jobs, &mut findings);

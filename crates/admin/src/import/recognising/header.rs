@@ -152,16 +152,31 @@ impl Header {
         has_unread_groups || (!unread.is_empty() && self.index_of(GROUPS).is_some())
     }
 
-    /// Warns of the unread columns that seem to say who has left.
-    pub fn warn_of_unread_ends(&self, columns: &[Column], layout: &Layout) -> Vec<String> {
-        if !is_user_file(columns) || self.index_of(GROUPS).is_none() {
+    /// Refuses the unread columns that seem to say who works, or when, unless the options decide
+    /// about them. A date matters only if the file gives groups.
+    pub fn check_unread_limits(&self, columns: &[Column], layout: &Layout) -> Vec<RowError> {
+        if !is_user_file(columns) {
             return Vec::new();
         }
+        let gives_groups = self.index_of(GROUPS).is_some() || layout.default_of(GROUPS).is_some();
 
-        self.unused()
-            .filter(|name| !layout.ignores(name) && is_leaver_header(name, layout))
-            .map(|name| unread_end_warning(name, layout.syntax))
-            .collect()
+        let mut errors = Vec::new();
+        for name in self.unused().filter(|name| !layout.ignores(name)) {
+            let Some(column) = limiting_column(name) else { continue };
+            let is_decided = layout.mapping(column).is_some() || layout.ignores(column);
+            if is_decided || (column != ACTIVE && !gives_groups) {
+                continue;
+            }
+
+            let message = format!(
+                "`{}` seems to say who works, or when, but is not read: add {} to read it, or {}",
+                abbreviate(name),
+                layout.syntax.option("map", &format!("{column}={name}")),
+                layout.syntax.option("ignore", name)
+            );
+            errors.push(RowError::new(self.line, column, RowErrorCode::InvalidHeader, message));
+        }
+        errors
     }
 
     /// The named columns that are not read.
@@ -210,8 +225,6 @@ impl Header {
         let is_object_id = OBJECT_ID.iter().any(|id| providers::is_named(name, id));
         let column = if self.provider.is_some() && is_object_id {
             EXTERNAL_ID
-        } else if STATUS_HEADERS.contains(&letters(name).as_str()) {
-            ACTIVE
         } else if HOURS_HEADERS.contains(&letters(name).as_str()) {
             WEEKLY_HOURS
         } else {
@@ -305,8 +318,7 @@ impl Header {
 
         let is_staff_list = layout.users.is_staff_list() && self.provider.is_none();
         let usual = if is_staff_list { staff_list_headers(column.name) } else { &[] };
-        // A sync must not miss the leavers. Other imports have always ignored this header.
-        let status = (column.name == ACTIVE && layout.users.sync.is_some()).then_some("Status");
+        let status = (column.name == ACTIVE).then_some("Status");
 
         let names = [column.name].into_iter().chain(column.alias).filter(|_| !column.needs_mapping);
         let names = names.chain(status).chain(usual.iter().copied());
@@ -386,23 +398,20 @@ fn find_provider(names: &[String], columns: &[Column], layout: &Layout) -> Optio
     provider.filter(|provider| *provider != Provider::None)
 }
 
-/// Whether a column seems to say who has left, or when.
-fn is_leaver_header(name: &str, layout: &Layout) -> bool {
+/// The column that a header seems to be, if it says who works, or when.
+fn limiting_column(name: &str) -> Option<&'static str> {
     let letters = letters(name);
-    let is_status = layout.users.is_staff_list() && STATUS_HEADERS.contains(&letters.as_str());
-    let is_end = END_WORDS.iter().any(|word| letters.contains(word)) && !letters.contains("reason");
-    is_status || is_end
-}
+    if STATUS_HEADERS.contains(&letters.as_str()) {
+        return Some(ACTIVE);
+    }
+    let mut limits = [ACTIVE, START_DATE, END_DATE].into_iter();
+    if let Some(column) = limits.find(|column| is_staff_list_header(column, name)) {
+        return Some(column);
+    }
 
-fn unread_end_warning(name: &str, syntax: OptionSyntax) -> String {
-    let is_date = ["date", "end"].iter().any(|word| letters(name).contains(word));
-    let column = if is_date { END_DATE } else { ACTIVE };
-    format!(
-        "`{}` is not read, so it ends nobody's access: add {} to read it, or {}",
-        abbreviate(name),
-        syntax.option("map", &format!("{column}={name}")),
-        syntax.option("ignore", name)
-    )
+    let has_any = |words: &[&str]| words.iter().any(|word| letters.contains(word));
+    let column = if has_any(&["date", "end"]) { END_DATE } else { ACTIVE };
+    (has_any(&END_WORDS) && !has_any(&["reason"])).then_some(column)
 }
 
 fn staff_list_headers(column: &str) -> &'static [&'static str] {

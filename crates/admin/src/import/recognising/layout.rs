@@ -115,7 +115,6 @@ pub struct SyncOptions {
     pub suspend_missing: Option<String>,
     /// The user groups that nobody leaves, by ID or name.
     pub keep_groups: Vec<String>,
-    pub end_loans: bool,
     /// Replaces the default limit on leavers.
     pub max_leavers: Option<u64>,
 }
@@ -200,8 +199,8 @@ impl Layout {
 
         let is_sync = self.users.sync.is_some();
         if is_sync && self.users.reactivate {
-            let message = "cannot be used in a sync, which never resumes anyone: it lists the \
-                           rehires, with the command that resumes each";
+            let message = "cannot be used in a sync, which resumes only whom it suspended as \
+                           missing: it lists the rehires, with the command that resumes each";
             return invalid("reactivate", message.to_owned());
         }
         if is_sync && self.deferral == Some(Deferral::Schedule) {

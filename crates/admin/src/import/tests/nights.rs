@@ -1,19 +1,23 @@
 //! Thirty nights of random HR files, from CSV text to decisions.
 //!
-//! The oracle knows only the rows, the loans and removals that it made, and the decisions of the night before.
+//! The oracle knows only the files, the changes that it made by hand, and the decisions of the night
+//! before.
 
 mod chain;
+mod roster;
 mod staff;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::ops::Range;
 
+use bailiwick_policy::version::ClusterVersion;
 use bailiwick_testkit::random::SeededRng;
 use proptest::prelude::*;
 
 use self::chain::{Access, Chain, Permit, STORES};
+use self::roster::Roster;
 use self::staff::{Columns, Job, PEOPLE, Staff};
-use crate::import::{Layout, SyncOptions, UserOptions};
+use crate::import::{Layout, SyncOptions, UserNote, UserOptions};
 
 const NIGHTS: usize = 30;
 
@@ -24,14 +28,22 @@ fn um_18_a_plain_import_grants_exactly_its_rows() {
 
 #[test]
 fn um_18_after_a_sync_access_equals_the_rows() {
-    check(0..4, syncs);
+    check(0..4, |seed| syncs(seed, ClusterVersion::V6));
+}
+
+#[test]
+fn um_18_a_sync_ends_the_access_of_leavers_at_version_5() {
+    check(0..4, |seed| syncs(seed, ClusterVersion::V5));
 }
 
 mod slow {
+    use super::ClusterVersion;
+
     #[test]
     fn um_18_holds_for_more_seeds() {
         super::check(4..64, super::plain_imports);
-        super::check(4..64, super::syncs);
+        super::check(4..64, |seed| super::syncs(seed, ClusterVersion::V6));
+        super::check(4..64, |seed| super::syncs(seed, ClusterVersion::V5));
     }
 }
 
@@ -43,7 +55,7 @@ fn check(seeds: Range<u64>, nights: fn(u64) -> Result<(), TestCaseError>) {
 
 fn plain_imports(seed: u64) -> Result<(), TestCaseError> {
     let mut rng = SeededRng::new(seed);
-    let chain = Chain::new();
+    let chain = Chain::new(ClusterVersion::V6);
     let mut staff = Staff::default();
     let options = UserOptions { staff_list: true, ..UserOptions::default() };
 
@@ -53,81 +65,109 @@ fn plain_imports(seed: u64) -> Result<(), TestCaseError> {
         let rows = staff.rows();
         let before = chain.access();
 
-        let csv = staff.csv(Columns::ALL);
+        let csv = Columns::ALL.csv(&rows);
         let night = chain.import(&csv, &Columns::ALL.layout(options.clone()));
 
         let mut expected = before.clone();
-        expected.extend(chain.permits_of(&rows, |_| 0));
+        expected.extend(chain.permits_of(&rows, |store| STORES[store].1));
         prop_assert_eq!(&chain.access(), &expected, "{}", csv);
         check_interruptions(&before, &night.after_each_batch)?;
         prop_assert!(chain.suspended().is_superset(&staff.inactive()));
-        chain.resume_some(&mut rng);
+        for person in chain.suspended().into_iter().filter(|_| rng.one_in(2)) {
+            chain.resume(person);
+        }
     }
     Ok(())
 }
 
-fn syncs(seed: u64) -> Result<(), TestCaseError> {
+fn syncs(seed: u64, version: ClusterVersion) -> Result<(), TestCaseError> {
     let mut rng = SeededRng::new(seed);
-    let chain = Chain::new();
+    let chain = Chain::new(version);
+    let has_marks = version >= ClusterVersion::V6;
     let mut staff = Staff::default();
+    let mut roster = Roster::default();
+    // Every loan that was made, and the parts of them that must remain.
+    let mut lent: Vec<Job> = Vec::new();
     let mut loans: Vec<Job> = Vec::new();
     let mut last_rows = Vec::new();
-    // Who has been removed, and whether that warned of their return.
-    let mut removed: BTreeMap<usize, bool> = BTreeMap::new();
 
     for _ in 0..NIGHTS {
         let today = chain.next_night();
         staff.change(today, &mut rng);
-        let tonight = Tonight::new(&staff, last_rows, today, &mut rng);
-        let csv = staff.csv(tonight.columns);
+        // Version 5 knows a removed person only by their ID, so all its files must give the same.
+        let has_ids = if has_marks { !rng.one_in(3) } else { seed.is_multiple_of(2) };
+        let columns = Columns { has_ids, has_dates: !rng.one_in(3) };
+        let tonight = Tonight::new(staff.exported_rows(&mut rng), columns, last_rows, today);
+        let csv = columns.csv(&tonight.rows);
         let before = chain.access();
-        let mut suspended = chain.suspended();
-        let were_suspended = suspended.clone();
-        suspended.extend(staff.inactive());
-        suspended.extend(chain.people().into_iter().filter(|person| !staff.lists(*person)));
+        let were_suspended = roster.suspended.clone();
 
         let night = chain.import(&csv, &tonight.layout());
+        roster.sync(&tonight, has_marks);
+
+        check_leavers(&chain, &tonight, &roster)?;
+        prop_assert_eq!(&chain.suspended(), &roster.suspended, "{}", csv);
 
         let after = chain.access();
-        let is_skipped =
-            |person: usize| removed.contains_key(&person) && chain.id(person).is_none();
         let mut listed = chain.permits_of(&tonight.rows, |store| STORES[store].1);
-        listed.retain(|permit| !is_skipped(permit.person));
-        suspended.retain(|person| !is_skipped(*person));
-
+        listed.retain(|permit| !roster.gone.contains(&permit.person));
         for permit in listed.difference(&after) {
             prop_assert!(
                 tonight.keeps_period(permit, &before, &after, &loans),
                 "{permit:?}\n{csv}"
             );
         }
+
+        // Version 5 cannot tell a deleted row from a loan, so it may keep either, but must say so.
+        let possible_loans =
+            if has_marks { chain.permits_of(&lent, |_| 0) } else { before.clone() };
         for permit in after.difference(&listed) {
-            let is_loan = || tonight.may_be_loan(permit, &chain, &night.warnings);
-            let is_allowed = before.contains(permit) && (!staff.lists(permit.person) || is_loan());
+            let is_loan = || {
+                let noted = night.notes.users.get(&UserNote::LoansKept);
+                let id = chain.id(permit.person).unwrap().to_string();
+                possible_loans.contains(permit)
+                    && tonight.may_keep_loan(permit)
+                    && noted.is_some_and(|ids| ids.contains(&id))
+            };
+            let is_allowed =
+                before.contains(permit) && (!tonight.lists(permit.person) || is_loan());
             prop_assert!(is_allowed, "{permit:?}\n{csv}");
         }
 
+        loans.retain(|loan| !roster.gone.contains(&loan.person));
         loans = loans.into_iter().filter_map(|loan| tonight.surviving_part(loan)).collect();
         prop_assert!(chain.permits_of(&loans, |_| 0).is_subset(&after), "{loans:?}\n{csv}");
-        prop_assert_eq!(chain.suspended(), suspended);
-        check_rehires(&chain, &were_suspended, &before, &listed, &night.warnings)?;
+
+        let stay_suspended = &were_suspended & &roster.suspended;
+        check_rehires(&chain, &stay_suspended, &before, &listed, &night.notes.warnings)?;
         check_interruptions(&before, &night.after_each_batch)?;
-        for (person, _) in removed.iter().filter(|(_, was_warned)| !**was_warned) {
-            prop_assert!(chain.id(*person).is_none(), "p{person} is back without a warning");
-        }
 
         let again = chain.import(&csv, &tonight.layout());
         prop_assert!(again.after_each_batch.is_empty(), "{csv}");
 
         // A file without dates does not say which of its jobs are permanent.
-        last_rows = if tonight.columns.has_dates { tonight.rows } else { Vec::new() };
-        loans.extend(chain.lend_someone(today, &mut rng));
-        chain.resume_some(&mut rng);
-        chain.suspend_someone(&mut rng);
-        if let Some(&person) = rng.choose(&chain.people()).filter(|_| rng.one_in(10)) {
-            removed.insert(person, chain.remove(person));
-            loans.retain(|loan| loan.person != person);
-        }
+        last_rows = if columns.has_dates { tonight.rows } else { Vec::new() };
+        let loan = chain.lend_someone(today, &mut rng);
+        lent.extend(loan);
+        loans.extend(loan);
+        roster.administer(&chain, &mut rng);
+    }
+    Ok(())
+}
+
+/// Nobody whom the file has dismissed or dropped holds any access, nobody uses a permission set at
+/// a store that they have left, and nobody who was removed or erased is back.
+fn check_leavers(chain: &Chain, file: &Tonight, roster: &Roster) -> Result<(), TestCaseError> {
+    for person in chain.working() {
+        prop_assert!(file.employs(person), "p{person} has left, but works\n{:?}", file.rows);
+    }
+    for person in 0..PEOPLE {
+        let stores = BTreeSet::from_iter(file.jobs_of(person).map(|job| job.store));
+        let desks = chain.desks_of(person);
+        prop_assert!(desks.is_subset(&stores), "p{person} has {desks:?}\n{:?}", file.rows);
+    }
+    for person in &roster.gone {
+        prop_assert!(chain.id(*person).is_none(), "p{person} is back");
     }
     Ok(())
 }
@@ -166,24 +206,20 @@ struct Tonight {
     rows: Vec<Job>,
     last_rows: Vec<Job>,
     today: i64,
-    ends_loans: bool,
     columns: Columns,
 }
 
 impl Tonight {
-    fn new(staff: &Staff, last_rows: Vec<Job>, today: i64, rng: &mut SeededRng) -> Self {
-        let columns = Columns { has_ids: !rng.one_in(3), has_dates: !rng.one_in(3) };
-        let mut rows = staff.rows();
+    fn new(mut rows: Vec<Job>, columns: Columns, last_rows: Vec<Job>, today: i64) -> Self {
         for job in rows.iter_mut().filter(|_| !columns.has_dates) {
             *job = Job { first_day: None, last_day: None, ..*job };
         }
-        Self { rows, last_rows, today, ends_loans: rng.one_in(4), columns }
+        Self { rows, last_rows, today, columns }
     }
 
     fn layout(&self) -> Layout {
         let sync = SyncOptions {
             suspend_missing: Some("zone:all".to_owned()),
-            end_loans: self.ends_loans,
             max_leavers: Some(PEOPLE as u64),
             ..SyncOptions::default()
         };
@@ -216,11 +252,9 @@ impl Tonight {
             && (0..STORES.len()).any(|old| !was_lent(old) && kept.is_subset(&hours(before, old)))
     }
 
-    /// Whether the exception for loans allows access that no row gives.
-    fn may_be_loan(&self, permit: &Permit, chain: &Chain, warnings: &[String]) -> bool {
+    /// Whether the file leaves room for an hour of a loan.
+    fn may_keep_loan(&self, permit: &Permit) -> bool {
         let Permit { person, group, store, hour } = *permit;
-        let id = chain.id(person).unwrap();
-        let command = format!("members remove g{group} {id} --place store:s{store}");
         let outlasts_jobs =
             self.jobs_of(person).all(|job| job.end_hour(STORES[job.store].1) <= hour);
         let had_permanent_job = self.last_rows.iter().any(|job| {
@@ -229,19 +263,14 @@ impl Tonight {
         let has_left_group =
             had_permanent_job && self.jobs_of(person).all(|job| job.group != group);
 
-        !self.ends_loans
-            && !self.mentions(person, group, store)
-            && !outlasts_jobs
-            && !has_left_group
-            && warnings.iter().any(|warning| warning.contains(&command))
+        !self.mentions(person, group, store) && !outlasts_jobs && !has_left_group
     }
 
     /// The part of a loan that must remain, because its holder keeps a job in its group.
     fn surviving_part(&self, loan: Job) -> Option<Job> {
         let Job { person, group, store, .. } = loan;
         let keeps_group = self.jobs_of(person).any(|job| job.group == group);
-        let may_end = self.ends_loans || !self.columns.has_dates;
-        if may_end || self.mentions(person, group, store) || !keeps_group {
+        if !self.columns.has_dates || self.mentions(person, group, store) || !keeps_group {
             return None;
         }
 
@@ -249,6 +278,14 @@ impl Tonight {
         let last_days =
             self.jobs_of(person).map(|job| job.last_day.map_or(i64::MAX, |day| day - 1));
         Some(Job { last_day: loan.last_day.min(last_days.max()), ..loan })
+    }
+
+    fn lists(&self, person: usize) -> bool {
+        self.rows.iter().any(|job| job.person == person)
+    }
+
+    fn employs(&self, person: usize) -> bool {
+        self.jobs_of(person).next().is_some()
     }
 
     fn jobs_of(&self, person: usize) -> impl Iterator<Item = &Job> {

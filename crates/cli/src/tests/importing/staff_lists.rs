@@ -121,8 +121,9 @@ fn um_18_an_import_with_other_places_ignores_the_columns_of_a_staff_list() {
         imported(&fake, &format!("users {flags}"), &text);
         assert_eq!([bo(&fake, "places"), bo(&fake, "groups")], [json!(["zone:east"]), json!([])]);
 
-        let seen = imported(&fake, &format!("users {flags} --map groupName=Group"), &text);
-        assert!(seen.stderr.contains("to read `End date` as endDate"), "{}", seen.stderr);
+        let arguments = format!("users {flags} --map groupName=Group");
+        refused(&fake, &arguments, &text, &["add `--map 'endDate=End date'` to read it"]);
+        imported(&fake, &format!("{arguments} --ignore 'End date'"), &text);
         assert_eq!(bo(&fake, "groups"), json!([{"group": "cashiers"}]));
     }
 }
@@ -133,9 +134,10 @@ fn um_18_a_list_of_existing_users_takes_effect_or_says_why_not() {
     done(&fake, "user create bo-acme.example --email bo@acme.example --place store:east-1");
     done(&fake, "user-group members add Managers bo-acme.example");
 
-    // Released versions accepted this, because they ignored these columns.
-    let warning = imported(&fake, "users", &list("Head office,Finance,May,")).stderr;
-    assert!(warning.contains("not a valid staff list: line 2: "), "{warning}");
+    let other = list("Head office,Finance,May,");
+    let parts = ["store `Head office` not found", "add `--ignore accessibleEntities`"];
+    refused(&fake, "users", &other, &parts);
+    imported(&fake, "users --ignore accessibleEntities", &other);
     assert_eq!(bo(&fake, "name"), "Bo Lund");
 
     let warning = imported(&fake, "users", &list("north-7,Cashiers,,")).stderr;
@@ -207,7 +209,20 @@ fn um_18_own_headers_add_places_and_warn_if_groups_spread() {
 }
 
 #[test]
-fn um_18_a_column_of_leavers_is_read_or_warned_of() {
+fn um_18_rows_that_would_spread_a_group_are_refused() {
+    let fake = shop();
+    let text = "id,accessibleEntities,groupName\nkim,north-7,Cashiers\nkim,east-1,Managers\n";
+    let map = "--map accessibleEntities=accessibleEntities";
+    refused(&fake, "users", text, &["`cashiers` at store:east-1", map]);
+    refused(&fake, "users", "id,Store,Group\nkim,north-8,\n", &["give each row a group"]);
+
+    imported(&fake, &format!("users {map}"), text);
+    imported(&fake, "users", "id,Store,Group,End date\nkim,north-8,,2024-01-15\n");
+    assert_eq!(jobs(&fake, "kim"), "cashiers@north-7 managers@east-1");
+}
+
+#[test]
+fn um_18_a_column_of_leavers_is_read_or_refused() {
     let base = shop();
     let text =
         |header, value| format!("id,Name,Store,Group,{header}\nbo,Bo,north-7,Cashiers,{value}\n");
@@ -217,13 +232,24 @@ fn um_18_a_column_of_leavers_is_read_or_warned_of() {
         ("--map active=Payroll", "Payroll", "Yes", "`Payroll` means active", true),
         ("", "active", "Terminated", "created as suspended", false),
         ("", "Termination Date", "2023-01-31", "the end date has passed", false),
-        ("", "Contract End", "2023-01-31", "add `--map 'endDate=Contract End'`", true),
+        ("", "Status", "Terminated", "created as suspended", false),
+        ("--ignore Status", "Status", "Part-time", "ignored column", true),
     ] {
         let fake = base.copy();
         let seen = imported(&fake, &format!("users {flags}"), &text(header, value));
         assert!(seen.stderr.contains(said), "{}", seen.stderr);
         assert_eq!(!jobs(&fake, "bo").is_empty(), has_job, "{header} {value}");
     }
+
+    for (header, value, remedy) in [
+        ("Contract End", "2023-01-31", "`--map 'endDate=Contract End'`"),
+        ("Suspended", "Yes", "`--map active=Suspended`"),
+        ("Status,Terminated", "Active,Yes", "`--map active=Terminated`"),
+        ("Status", "Part-time", "`--ignore Status`"),
+    ] {
+        refused(&base, "users", &text(header, value), &[remedy]);
+    }
+    refused(&base, "users", "id,Left\nkim,Yes\n", &["`--map active=Left`"]);
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! `import users --sync`: its report, its exceptions and its limit on leavers (UM-18).
 
+use bailiwick_policy::version::ClusterVersion;
 use serde_json::json;
 
 use super::import_options::{imported, refused};
@@ -21,7 +22,7 @@ fn list(rows: &[&str]) -> String {
 fn cashiers(count: usize) -> String {
     let rows: String =
         (0..count).map(|n| format!("c{n},C {n},north-7,Cashiers,Active\n")).collect();
-    format!("{HEADER}kim,Kim,north-7,Cashiers,Active\n{rows}")
+    list(&["kim,Kim,north-7,Cashiers,Active", "max,Max,north-7,Managers,Active"]) + &rows
 }
 
 fn is_active(fake: &Fake, id: &str) -> bool {
@@ -41,7 +42,7 @@ fn um_18_a_sync_reports_joiners_movers_leavers_and_rehires() {
         "kim,Kim,east-1,Managers,Active",
         "lea,Lea,north-7,Cashiers,Terminated",
         "rey,Rey,east-1,Cashiers,Active",
-        "ada,Ada,east-1,Cashiers,Terminated",
+        "ada,Ada,east-1,Cashiers,Active",
     ]);
     let dry_run = imported(&fake, "users --sync --dry-run", &text).stderr;
     assert!(dry_run.contains("1 joiner, 1 mover, 1 leaver, 1 rehire"), "{dry_run}");
@@ -78,7 +79,7 @@ fn um_18_a_truncated_file_dismisses_nobody() {
         &fake,
         &format!("{MISSING} --yes"),
         &cashiers(70),
-        &["9 of 80 people", "`--max-leavers 9`"],
+        &["9 of 81 people", "`--max-leavers 9`"],
     );
     refused(&fake, MISSING, HEADER, &["lists nobody"]);
     refused(&fake, "users --sync", &cashiers(79).replace("Cashiers", ""), &["too many leavers"]);
@@ -86,6 +87,83 @@ fn um_18_a_truncated_file_dismisses_nobody() {
     imported(&fake, MISSING, &cashiers(71));
     imported(&fake, &format!("{MISSING} --max-leavers 71"), &cashiers(0));
     assert_eq!(["c0", "kim", "max"].map(|id| is_active(&fake, id)), [false, true, true]);
+}
+
+#[test]
+fn um_18_a_sync_resumes_only_whom_it_suspended_as_missing() {
+    let fake = shop();
+    imported(&fake, MISSING, &cashiers(5));
+    done(&fake, "user suspend c0");
+    imported(&fake, MISSING, &cashiers(0));
+
+    done(&fake, "user suspend c1");
+    imported(&fake, "users", "id,Status\nc2,Terminated\n");
+    imported(&fake, "users --sync", &list(&["c3,C 3,north-7,Cashiers,Terminated"]));
+    imported(&fake, "users", &cashiers(5));
+    done(&fake, "user edit c4 --name Renamed");
+    assert!(!is_active(&fake, "c4"));
+
+    let users =
+        imported(&fake, "users --sync --json", &cashiers(5)).json()["notes"]["users"].take();
+    assert_eq!(users["reactivated"], json!(["c4"]));
+    let active = ["c0", "c1", "c2", "c3", "c4"].map(|id| is_active(&fake, id));
+    assert_eq!(active, [false, false, false, false, true]);
+}
+
+#[test]
+fn um_18_a_sync_suspends_whoever_has_left_whatever_their_type() {
+    let fake = shop();
+    done(&fake, "user create eve --type owner");
+    done(&fake, "user create area --type admin --place zone:north");
+
+    let text = "id,Name,Store,Group,Termination date\nkim,Kim,north-7,Cashiers,2023-10-01\n\
+                eve,Eve,Head office,,2023-10-01\nold,Old,north-7,Cashiers,2020-01-01\n";
+    imported(&fake, MISSING, text);
+    let active = ["kim", "eve", "old", "max", "area", "ada"].map(|id| is_active(&fake, id));
+    assert_eq!(active, [false, false, false, false, true, true]);
+}
+
+#[test]
+fn um_18_an_admin_moves_between_stores_but_keeps_a_zone() {
+    let fake = shop();
+    done(&fake, "user create area --type admin --place zone:north");
+
+    imported(&fake, "users --sync", &list(&["max,Max,east-1,Managers,", "area,Area,east-1,,"]));
+    assert_eq!(field(&fake, "user show max", "places"), json!(["store:east-1"]));
+    assert_eq!(field(&fake, "user show area", "places"), json!(["zone:north"]));
+}
+
+const ONE_JOB: &str = "id,Store,Group,End date\nkim,north-7,Cashiers,\n";
+
+#[test]
+fn um_18_a_job_ends_with_its_row_and_a_loan_does_not() {
+    let two_jobs = format!("{ONE_JOB}kim,east-1,Managers,2089-01-01\n");
+    for by_hand in [
+        "user edit kim --name Renamed",
+        "user-group members add Managers kim --place east-1 --until 2090-01-01",
+        "user move kim --from store:east-1 --to zone:east",
+    ] {
+        let fake = shop();
+        done(&fake, "user-group members add Cashiers kim --place north-8 --until 7d");
+        imported(&fake, "users --staff-list", &two_jobs);
+        imported(&fake, "users --sync", &two_jobs);
+        done(&fake, by_hand);
+
+        imported(&fake, "users --sync", ONE_JOB);
+        assert_eq!(jobs(&fake, "kim"), "cashiers@north-7 cashiers@north-8", "{by_hand}");
+    }
+}
+
+#[test]
+fn um_18_version_5_keeps_what_it_cannot_attribute_and_says_so() {
+    let fake = shop();
+    fake.set_version(ClusterVersion::V5);
+    imported(&fake, MISSING, &format!("{ONE_JOB}kim,east-1,Managers,2089-01-01\n"));
+
+    let seen = imported(&fake, MISSING, &format!("{ONE_JOB}max,north-7,Managers,\n")).stderr;
+    assert!(seen.contains("lists: kim; until `cluster upgrade`"), "{seen}");
+    assert_eq!(jobs(&fake, "kim"), "cashiers@north-7 managers@east-1");
+    assert!(!is_active(&fake, "max"));
 }
 
 #[test]
@@ -102,17 +180,15 @@ fn um_18_a_sync_keeps_what_the_file_cannot_say() {
         done(&fake, line);
     }
 
-    let text =
-        list(&["kim,Kim,east-1,Cashiers,", "max,Max,east-1,Cashiers,", "zed,Zed,east-1,Cashiers,"]);
+    let text = list(&["kim,Kim,east-1,Cashiers,", "zed,Zed,east-1,Cashiers,"]);
     let warnings = imported(&fake, "users --sync --keep-group wardens", &text).stderr;
-    assert!(warnings.contains("members remove managers kim --place store:north-8`"), "{warnings}");
-    assert!(warnings.contains("a removed user: zed"), "{warnings}");
+    assert!(warnings.contains("keep a loan that no row lists: kim"), "{warnings}");
+    assert!(!fake.org("acme").users.contains_key("zed"));
     assert_eq!(jobs(&fake, "kim"), "cashiers@east-1 wardens@east-1 managers@north-8");
     assert_eq!(field(&fake, "user show kim", "groups")[0]["until"], "2024-07-01T00:00:00Z");
-    assert_eq!(field(&fake, "user show max", "places"), json!(["store:north-7"]));
 
-    imported(&fake, "users --sync --end-loans", &text);
-    assert_eq!(jobs(&fake, "kim"), "cashiers@east-1");
+    imported(&fake, "users --sync", &text);
+    assert_eq!(jobs(&fake, "kim"), "cashiers@east-1 managers@north-8");
 }
 
 #[test]
@@ -172,7 +248,7 @@ fn um_18_a_resumed_proposal_of_a_sync_keeps_the_limit_on_leavers() {
 fn um_18_a_sync_refuses_what_it_cannot_do() {
     let fake = shop();
     for (flags, text, error) in [
-        ("--reactivate", cashiers(1), "never resumes anyone"),
+        ("--reactivate", cashiers(1), "resumes only whom it suspended"),
         ("--missing suspend", cashiers(1), "--where"),
         ("--keep-group Cashier", cashiers(1), "user group `Cashier` not found"),
         ("", "id,Store\nkim,east-1\n".to_owned(), "a sync requires a column `Group`"),
@@ -200,10 +276,10 @@ fn um_18_a_sync_says_what_it_may_have_misread() {
 
     let text = "id,Store,Group,End date,Employment status\n\
                 kim,north-7,Cashiers,,Terminated\nkim,east-1,Cashiers,2019-06-30,\n";
-    let seen = imported(&fake, "users --sync", text).stderr;
-    for part in ["`Employment status` is not read", "a loan ends, or ends earlier: kim"] {
-        assert!(seen.contains(part), "{seen}");
-    }
+    refused(&fake, "users --sync", text, &["`Employment status` seems to say who works"]);
+
+    let seen = imported(&fake, "users --sync --ignore 'Employment status'", text).stderr;
+    assert!(seen.contains("a loan ends, or ends earlier: kim"), "{seen}");
 }
 
 #[test]
@@ -211,7 +287,7 @@ fn um_18_staff_elsewhere_do_not_raise_the_limit_on_leavers() {
     let fake = shop();
     let east: String = (0..70).map(|n| format!("e{n},E {n},east-1,Cashiers,Active\n")).collect();
     imported(&fake, MISSING, &(cashiers(6) + &east));
-    refused(&fake, MISSING, &(cashiers(0) + &east), &["6 of 7 people"]);
+    refused(&fake, MISSING, &(cashiers(0) + &east), &["6 of 8 people"]);
 }
 
 #[test]

@@ -304,6 +304,11 @@ fn user(users: Versions<&User>) -> Result<User, Conflict> {
             last: profile.value(|it| &it.last),
             mobile: profile.value(|it| &it.mobile),
         },
+        sync: SyncMarks {
+            jobs: more.value(|it| &it.sync.jobs),
+            // The proposed suspension overrules one that a sync has made since.
+            missing: more.value(|it| &it.sync.missing) && users.base.active == users.wanted.active,
+        },
     };
 
     let name = users.value(|it| &it.name);

@@ -346,7 +346,7 @@ impl Draw<'_> {
         let active = !self.is_active(user);
         let mut users = vec![id(user)];
         users.extend(self.rng.one_in(2).then(|| id::<UserId>(self.user())));
-        Mutation::SetUsersActive { org: id("acme"), users, active }.into_command()
+        Mutation::SetUsersActive { org: id("acme"), users, active, missing: false }.into_command()
     }
 
     /// Each user has one session at the provider, which began with the history.

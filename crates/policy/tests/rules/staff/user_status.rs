@@ -3,17 +3,34 @@
 use bailiwick_fixtures::attachments::compound;
 use bailiwick_fixtures::directories::{create_directory, edit, link, unlink};
 use bailiwick_fixtures::people::*;
-use bailiwick_fixtures::proposals::{approve, require_approval, two_owners};
+use bailiwick_fixtures::proposals::{
+    approve, require_approval, two_owners, two_owners_with_approval,
+};
 use bailiwick_fixtures::world::*;
 use bailiwick_policy::command::{Command, Field, PutMode, UserRow};
+use bailiwick_policy::document::Document;
+use bailiwick_policy::follower::Follower;
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::report::overview::{NoticeKind, notices};
+use bailiwick_policy::version::ClusterVersion;
+
+use crate::documents::document::difference;
+use crate::followers::parts;
 
 fn set_active(users: &[&str], active: bool) -> Command {
     let users = users.iter().map(|user| id(user)).collect();
-    Mutation::SetUsersActive { org: id("acme"), users, active }.into_command()
+    Mutation::SetUsersActive { org: id("acme"), users, active, missing: false }.into_command()
+}
+
+fn suspend_as_missing(user: &str) -> Command {
+    let users = vec![id(user)];
+    Mutation::SetUsersActive { org: id("acme"), users, active: false, missing: true }.into_command()
+}
+
+fn is_missing(world: &World, user: &str) -> bool {
+    world.acme_state().users[user].more().sync.missing
 }
 
 fn is_active(world: &World, user: &str) -> bool {
@@ -30,6 +47,59 @@ fn um_18_a_user_is_created_suspended_in_one_change_that_can_be_undone() {
     assert!(!is_active(&world, "new") && !is_active(&world, "sam"));
     world.ok(undo(&row));
     assert!(is_active(&world, "sam") && !world.acme_state().users.contains_key("new"));
+}
+
+#[test]
+fn um_18_any_other_suspension_overrules_that_of_a_sync() {
+    for (actor, change) in [
+        ("acme-nor", suspend(user_id("sam"))),
+        ("acme-ann", set_active(&["sam"], false)),
+        ("acme-ann", resume(user_id("sam"))),
+    ] {
+        let mut world = two_owners_with_approval();
+        world.ok(suspend_as_missing("sam"));
+        assert!(is_missing(&world, "sam") && !is_active(&world, "sam"));
+
+        let proposal = world.proposed(actor, change);
+        world.ok_as(by("acme-bob"), approve(proposal));
+        assert!(!is_missing(&world, "sam"));
+    }
+
+    let mut world = two_owners();
+    let leave = compound(vec![stores(&["one"]), set_active(&["sam"], false)], Vec::new());
+    let proposal = world.proposed("acme-ann", leave);
+    world.ok(suspend_as_missing("sam"));
+    world.ok_as(by("acme-bob"), approve(proposal));
+    assert!(!is_missing(&world, "sam"));
+    assert!(!world.ok(suspend_as_missing("sam")).changed);
+}
+
+#[test]
+fn um_18_only_an_owner_restores_the_suspension_of_a_sync() {
+    let mut world = two_owners();
+    world.ok(suspend_as_missing("sam"));
+    let row = world.try_as(by("acme-nor"), suspend(user_id("sam"))).row.expect("a suspension");
+
+    assert_eq!(world.rejection_as(by("acme-nor"), undo(&row)).code, RejectionCode::OwnerOnly);
+    world.ok(undo(&row));
+    assert!(is_missing(&world, "sam"));
+}
+
+#[test]
+fn the_marks_of_a_sync_reach_no_export_no_follower_and_no_older_cluster() {
+    let mut world = two_owners();
+    world.ok(suspend_as_missing("sam"));
+
+    let export = Document::from_org(world.acme_state());
+    let nothing = Command::Apply { org: id("acme"), changes: Vec::new() };
+    assert_eq!(difference(&world.state, &export, true), nothing);
+
+    let copy = parts(&world.state, &Follower::new(id("zone:North"))).map(|it| it.objects).concat();
+    assert!(copy.iter().any(|object| object.id() == user_id("sam")));
+    assert!(copy.iter().all(|object| object.min_version() <= ClusterVersion::V5));
+
+    world.state.cluster_version = ClusterVersion::V5;
+    assert_eq!(world.no(suspend_as_missing("sid")), RejectionCode::VersionRequired);
 }
 
 #[test]

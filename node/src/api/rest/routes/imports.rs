@@ -81,9 +81,6 @@ struct RowOptions {
     /// In a sync, a user group from which nobody is removed.
     #[serde(default)]
     keep_group: Vec<String>,
-    /// In a sync, ends the loans that no row lists.
-    #[serde(default)]
-    end_loans: bool,
     /// A sync stops if more people would leave. The default is 5, or a tenth of the staff if that is
     /// more.
     max_leavers: Option<u64>,
@@ -131,11 +128,10 @@ impl RowOptions {
         let options = SyncOptions {
             suspend_missing,
             keep_groups: self.keep_group.clone(),
-            end_loans: self.end_loans,
             max_leavers: self.max_leavers,
         };
         if !self.sync && options != SyncOptions::default() {
-            let cause = "must be true for `missing`, `keep_group`, `end_loans` and `max_leavers`";
+            let cause = "must be true for `missing`, `keep_group` and `max_leavers`";
             return Err(Problem::invalid("sync", cause));
         }
         Ok(self.sync.then_some(options))

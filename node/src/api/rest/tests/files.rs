@@ -279,11 +279,19 @@ async fn a_sync_moves_and_suspends_people_within_its_limit() {
     let one = "id,Name,Store,Group\numa,Uma,n2,Desk\n";
     let refusal = post(&node, &format!("{path}&max_leavers=0"), one).await;
     assert!(refusal.problem(422, "too_many_leavers").text.contains("`max_leavers="));
-    post(&node, "imports/csv/users?end_loans=true", one).await.expect(400);
+    post(&node, "imports/csv/users?max_leavers=1", one).await.expect(400);
 
     let users = &post(&node, path, one).await.expect(200).json["notes"]["users"];
     assert_eq!(users["movers"], json!(["uma"]));
     assert_eq!(node.call("GET users/ulf").await.expect(200).json["active"], false);
+
+    let users = &post(&node, path, both).await.expect(200).json["notes"]["users"];
+    assert_eq!(users["reactivated"], json!(["ulf"]));
+
+    post(&node, path, one).await.expect(200);
+    node.send("PATCH users/ulf", json!({ "active": false })).await.expect(200);
+    let users = &post(&node, path, both).await.expect(200).json["notes"]["users"];
+    assert_eq!(users["left_suspended"], json!(["ulf"]));
 }
 
 #[tokio::test]

@@ -2,7 +2,6 @@
 
 use bailiwick_policy::name::abbreviate;
 
-use crate::import::recognising::columns::ACTIVE;
 use crate::import::recognising::providers::is_named;
 use crate::import::recognising::syntax::OptionSyntax;
 use crate::import::spelling::{closest, letters};
@@ -109,10 +108,13 @@ pub fn parse(text: &str, header: Option<&str>, syntax: OptionSyntax) -> Result<S
 
 fn invalid_status(text: &str, header: Option<&str>, syntax: OptionSyntax) -> String {
     let known = ["true", "false"].iter().chain(ACTIVE_WORDS).chain(SUSPENDED_WORDS);
-    let remedy = match closest(text, known.copied()) {
-        Some(word) => format!("did you mean `{word}`?"),
-        None if header.is_none() => "use one of these".to_owned(),
-        None => format!("to skip the column, add {}", syntax.option("ignore", ACTIVE)),
+    let remedy = match (closest(text, known.copied()), header) {
+        (Some(word), _) => format!("did you mean `{word}`?"),
+        (None, None) => "use one of these".to_owned(),
+        (None, Some(header)) => format!(
+            "if the column does not say who has left, add {}",
+            syntax.option("ignore", header)
+        ),
     };
     format!(
         "invalid status `{}`: expected `true`, `false`, `active` or `suspended`; {remedy}",

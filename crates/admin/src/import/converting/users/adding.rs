@@ -11,6 +11,8 @@ use super::memberships::{Job, Memberships, includes};
 use super::{Findings, batching};
 use crate::import::converting::notes::UserNote;
 use crate::import::converting::rows::users::{JobRow, UserImport};
+use crate::import::error::{RowError, RowErrorCode};
+use crate::import::recognising::columns::{GROUPS, PLACES};
 
 /// Sets the places and the memberships that each person gains.
 pub(super) fn compare(
@@ -25,10 +27,7 @@ pub(super) fn compare(
     reader.finish(findings);
     let sync = findings.layout.syntax.switch("sync");
     findings.notes.warn_of(UserNote::OtherJobsKept, &format!("to end those, add {sync}"));
-    findings.notes.warn_of(
-        UserNote::GroupsSpread,
-        "a group applies at all of a user's own places, unless its row has a column `Store`",
-    );
+    findings.notes.warn_of(UserNote::GroupsSpread, "a group applies at all of a user's own places");
 }
 
 fn compare_person(
@@ -54,9 +53,9 @@ fn compare_person(
     batching::check_deferrable(person, user, findings);
 
     let had = before.unexpired(user.map_or(&[], |user| &user.more().places), reader.now);
-    let gained = after.unexpired(&own, reader.now).into_iter().filter(|it| !had.contains(it));
-    if gained.into_iter().any(|it| is_spread(&it, &rows, user, reader)) {
-        findings.note(UserNote::GroupsSpread, person);
+    let mut gained = after.unexpired(&own, reader.now).into_iter().filter(|it| !had.contains(it));
+    if let Some(spread) = gained.find(|it| is_spread(it, &rows, user, reader)) {
+        report_spread(&spread, person, reader, findings);
     }
     if jobs.iter().any(|job| keeps_other_dates(job, &before, &own, reader)) {
         findings.note(UserNote::PeriodKept, person);
@@ -74,7 +73,9 @@ fn compare_person(
 /// The places that become the person's own. A job adds none to an existing user, whose other groups
 /// would apply there too.
 fn added_places(rows: &[Listed], user: Option<&User>, reader: &JobReader<'_>) -> Vec<Place> {
-    let live = sorted(rows.iter().filter(|row| row.is_live).flat_map(|row| &row.places));
+    let has_job = |row: &Listed| row.is_live && !row.groups.is_empty();
+    let adding = rows.iter().filter(|row| has_job(row) || row.adds_only_places());
+    let live = sorted(adding.flat_map(|row| &row.places));
     match user {
         _ if reader.pools_places && !live.is_empty() => live,
         Some(_) => sorted(places_without_groups(rows)),
@@ -113,12 +114,39 @@ fn is_spread(
     let mut of_group = rows.iter().filter(|row| row.is_live && row.groups.contains(&gained.group));
     let is_listed = of_group.any(|row| row.places.is_empty() || row.places.contains(&gained.place));
 
-    let was_member = user.is_some_and(|user| {
-        let more = user.more();
-        more.groups.iter().any(|it| it.group == gained.group)
-            && reader.stores.cover(&more.places, &gained.place)
-    });
-    !is_listed && !was_member
+    let Some(user) = user else { return !is_listed };
+    let more = user.more();
+    let was_member = more.groups.iter().any(|it| it.group == gained.group)
+        && reader.stores.cover(&more.places, &gained.place);
+    // Whoever added a temporary place has asked for all groups to apply there.
+    let is_temporary =
+        reader.existing.temporary_places(&user.id).iter().any(|it| it.place == gained.place);
+
+    !is_listed && !was_member && !is_temporary
+}
+
+/// A file without groups asks for further places, and so does a person's only row in the format of
+/// an export (UM-18). Other rows may mean instead that each group applies only at its row's places.
+fn report_spread(
+    PlacedMembership { group, place, .. }: &PlacedMembership,
+    person: &UserImport,
+    reader: &JobReader<'_>,
+    findings: &mut Findings<'_>,
+) {
+    if !findings.has_column(GROUPS) || (reader.pools_places && person.jobs.len() == 1) {
+        return findings.note(UserNote::GroupsSpread, person);
+    }
+
+    let mut remedy = "give each row a group".to_owned();
+    if let Some(header) = findings.header_of(PLACES).filter(|_| reader.pools_places) {
+        let map = findings.layout.syntax.option("map", &format!("{PLACES}={header}"));
+        remedy += &format!(" and add {map}");
+    }
+    let message = format!(
+        "the user would be in `{group}` at {place}, although no row has both: to grant that, list \
+         both in one row; to grant each group only at the places in its row, {remedy}"
+    );
+    findings.errors.push(RowError::new(person.line, PLACES, RowErrorCode::InvalidValue, message));
 }
 
 /// Whether a membership outlasts a job, or has expired and is not renewed by a row without dates.

@@ -99,10 +99,12 @@ pub(crate) fn sync_batches(
     org: &OrgCode,
 ) -> Result<Vec<Batch>, ImportError> {
     let mut batches = Vec::new();
-    for users in leavers.suspended.chunks(IMPORT_ROWS_MAX) {
-        let suspension =
-            Mutation::SetUsersActive { org: org.clone(), users: users.to_vec(), active: false };
-        batches.push(Batch { command: suspension.into_command(), rows: 0..0 });
+    for (users, missing) in [(&leavers.suspended, false), (&leavers.missing, true)] {
+        for users in users.chunks(IMPORT_ROWS_MAX).map(<[_]>::to_vec) {
+            let suspension =
+                Mutation::SetUsersActive { org: org.clone(), users, active: false, missing };
+            batches.push(Batch { command: suspension.into_command(), rows: 0..0 });
+        }
     }
 
     let changes = |range: Range<usize>| {

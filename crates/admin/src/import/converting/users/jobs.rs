@@ -33,6 +33,14 @@ pub(super) struct Listed {
     pub is_live: bool,
 }
 
+impl Listed {
+    /// Whether the row's places may become the person's own although it has no job. An own place
+    /// has no period, so a row with one would grant more than it says.
+    pub fn adds_only_places(&self) -> bool {
+        self.is_live && self.groups.is_empty() && self.period == Bounds::ALWAYS
+    }
+}
+
 /// What is needed to resolve rows: the organisation's stores, groups and users, and the time.
 pub(super) struct JobReader<'a> {
     pub existing: &'a Existing,
@@ -120,7 +128,7 @@ impl<'a> JobReader<'a> {
             let note = match (is_active, is_live, &job.groups) {
                 (false, ..) => has_active_row.then_some(UserNote::RowInactive),
                 (true, false, _) => Some(UserNote::PeriodOver),
-                (true, true, None) => job.has_dates().then_some(UserNote::DatesUnused),
+                (true, true, None) => (period != Bounds::ALWAYS).then_some(UserNote::DatesUnused),
                 (true, true, Some(_)) => None,
             };
             if let Some(note) = note {
@@ -135,6 +143,17 @@ impl<'a> JobReader<'a> {
         }
         self.check_blank_stores(person, &rows, findings);
         rows
+    }
+
+    /// Whether each of a person's rows is inactive or has ended. [`Self::read`] reports the errors.
+    pub fn has_left(&mut self, person: &UserImport) -> bool {
+        let mut errors = Vec::new();
+        person.jobs.iter().filter(|job| !job.is_inactive).all(|job| {
+            job.end.is_some() && {
+                let places = self.places(job, &mut errors);
+                !has_time_left(self.period(person, job, &places, &mut errors), self.now)
+            }
+        })
     }
 
     /// The jobs in a person's live rows. A limit for which the file has no column is taken from
@@ -234,8 +253,7 @@ impl<'a> JobReader<'a> {
         let places = if places.is_empty() { own } else { places };
 
         self.periods.read(job, places, &self.stores).unwrap_or_else(|error| {
-            // Without a group, the dates limit nothing.
-            errors.extend(job.groups.is_some().then_some(error));
+            errors.push(error);
             Bounds::ALWAYS
         })
     }
@@ -324,14 +342,14 @@ pub(super) fn first_places(rows: &[Listed]) -> Vec<Place> {
         rows.flat_map(|row| row.groups.iter().map(|group| (group, row.period))).collect()
     };
     let first_jobs = first.places.first().map(jobs_at);
-    let named = live().flat_map(|row| &row.places);
+    let named = live().filter(|row| !row.groups.is_empty()).flat_map(|row| &row.places);
     let identical = named.filter(|place| Some(jobs_at(place)) == first_jobs);
 
     sorted(first.places.iter().chain(identical).chain(places_without_groups(rows)))
 }
 
 pub(super) fn places_without_groups(rows: &[Listed]) -> impl Iterator<Item = &Place> {
-    rows.iter().filter(|row| row.is_live && row.groups.is_empty()).flat_map(|row| &row.places)
+    rows.iter().filter(|row| row.adds_only_places()).flat_map(|row| &row.places)
 }
 
 pub(super) fn sorted<'a>(places: impl IntoIterator<Item = &'a Place>) -> Vec<Place> {

@@ -22,8 +22,10 @@ const LEAVERS_ALWAYS_ALLOWED: u64 = 5;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Leavers {
-    /// The existing users to suspend.
+    /// The existing users to suspend until somebody resumes them.
     pub(super) suspended: Vec<UserId>,
+    /// The users to suspend until a file lists them again.
+    pub(super) missing: Vec<UserId>,
     /// The number of active users at the selected stores, or else in the file. Former staff and
     /// joiners would dilute the limit.
     in_scope: u64,
@@ -35,12 +37,14 @@ impl Leavers {
         for person in people {
             let Some(user) = existing.user(person) else { continue };
             leavers.in_scope += u64::from(user.active);
-            leavers.suspended.extend(person.status_change.map(|_| user.id.clone()));
+            if person.status_change.is_some_and(|change| !change.active) {
+                leavers.suspended.push(user.id.clone());
+            }
         }
         leavers
     }
 
-    /// Adds the unlisted standard users whose own places are all among the selected stores.
+    /// Adds the unlisted staff whose own places are all among the selected stores.
     pub(super) async fn add_missing(
         &mut self,
         reader: &impl Reader,
@@ -64,8 +68,13 @@ impl Leavers {
                 notes.users.entry(note).or_default().push(id.to_string());
             }
         }
-        self.suspended.extend(missing);
+        self.missing = missing;
         Ok(())
+    }
+
+    /// Suspends the missing users like any others, for a cluster that cannot store the difference.
+    pub(super) fn forget_reasons(&mut self) {
+        self.suspended.append(&mut self.missing);
     }
 
     pub(crate) fn check_count(&self, notes: &Notes, layout: &Layout) -> Result<(), ImportError> {
@@ -92,7 +101,7 @@ impl Leavers {
 fn is_in_scope(user: &User, stores: &HashSet<Place>, existing: &Existing) -> bool {
     let places = existing.permanent_places(user);
     user.active
-        && user.user_type == UserType::Standard
+        && user.user_type != UserType::Owner
         && !existing.service_accounts.contains(&user.id)
         && !places.is_empty()
         && places.iter().all(|place| stores.contains(place))

@@ -1,7 +1,7 @@
 //! Turns the statuses in a file into suspensions and resumptions.
 //!
 //! A file lifts a suspension only on request. It may be older than the suspension, or come from a
-//! system that knows nothing of it.
+//! system that knows nothing of it. A sync lifts only the one that it made for a missing row.
 
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{OrgCode, UserId};
@@ -14,13 +14,18 @@ use crate::import::converting::rows::users::UserImport;
 
 /// Decides whether a row changes its user's status.
 pub(super) fn compare(row: &mut UserImport, existing: &Existing, findings: &mut Findings<'_>) {
-    let is_active = existing.users.get(&row.row.id).map(|user| user.active);
-    // Without a local suspension, the directory could reactivate the user.
-    let is_only_deactivated = existing.links.get(&row.row.id).is_some_and(|link| !link.suspended);
-    let (note, active) = match (row.status, is_active) {
-        (Some(Status::Suspended), Some(false)) if is_only_deactivated => {
-            (UserNote::Suspended, false)
-        }
+    let user = existing.user(row);
+    let link = existing.links.get(&row.row.id);
+    let is_missing = user.is_some_and(|user| user.more().sync.missing);
+    // Without a suspension of its own, a sync or the directory could reactivate a leaver.
+    let may_return = is_missing || link.is_some_and(|link| !link.suspended);
+    let is_back = is_missing
+        && findings.layout.users.sync.is_some()
+        && link.is_none_or(|link| !link.deactivated);
+
+    let (note, active) = match (row.status, user.map(|user| user.active)) {
+        (Some(Status::Suspended), Some(false)) if may_return => (UserNote::Suspended, false),
+        (Some(Status::Active) | None, Some(false)) if is_back => (UserNote::Reactivated, true),
         (Some(Status::Suspended), Some(true)) => (UserNote::Suspended, false),
         (Some(Status::Suspended | Status::Staged), None) => (UserNote::CreatedSuspended, false),
         (Some(Status::Active), Some(false)) if findings.layout.users.reactivate => {
@@ -39,6 +44,7 @@ pub(super) fn compare(row: &mut UserImport, existing: &Existing, findings: &mut 
 pub(super) fn bulk(rows: &[UserImport], org: &OrgCode, active: bool) -> Option<Command> {
     let changed = rows.iter().filter(|row| row.status_change == Some(StatusChange { active }));
     let users: Vec<UserId> = changed.map(|row| row.row.id.clone()).collect();
-    (!users.is_empty())
-        .then(|| Mutation::SetUsersActive { org: org.clone(), users, active }.into_command())
+    (!users.is_empty()).then(|| {
+        Mutation::SetUsersActive { org: org.clone(), users, active, missing: false }.into_command()
+    })
 }

@@ -12,6 +12,7 @@ use bailiwick_policy::ids::{OrgCode, UserGroupId};
 use bailiwick_policy::model::temporary_places::has_time_left;
 use bailiwick_policy::object::{User, UserType};
 use bailiwick_policy::place::Place;
+use bailiwick_policy::version::ClusterVersion;
 use bailiwick_rpc::api::ApiError;
 
 use super::jobs::{JobReader, Listed, first_places, places_without_groups, sorted};
@@ -19,6 +20,7 @@ use super::memberships::{Job, Memberships};
 use super::{Existing, Findings, Leavers};
 use crate::backend::{CallError, Reader};
 use crate::import::converting::notes::UserNote;
+use crate::import::converting::rows::status::Status;
 use crate::import::converting::rows::users::UserImport;
 use crate::import::error::{ImportError, RowError, RowErrorCode};
 use crate::import::recognising::columns::{GROUPS, PLACES};
@@ -61,7 +63,17 @@ pub(super) async fn can_start(
     Ok(can_start)
 }
 
-/// Leaves out owners and service accounts, and keeps the types of existing users.
+/// Treats those whose jobs have all ended as inactive. Ending only their memberships would leave
+/// them their permission sets, their roles and their way to sign in.
+pub(super) fn dismiss_past_leavers(people: &mut [UserImport], reader: &mut JobReader<'_>) {
+    for person in people {
+        if reader.has_left(person) {
+            person.status = Some(Status::Suspended);
+        }
+    }
+}
+
+/// Leaves out service accounts, and owners unless they have left. Keeps the types of existing users.
 pub(super) fn skip_exempt_users(
     people: &mut Vec<UserImport>,
     existing: &Existing,
@@ -73,8 +85,10 @@ pub(super) fn skip_exempt_users(
             person.row.user_type = None;
         }
 
-        let is_exempt = user_type.or(person.row.user_type) == Some(UserType::Owner)
-            || existing.service_accounts.contains(&person.row.id);
+        let is_owner = user_type.or(person.row.user_type) == Some(UserType::Owner);
+        let has_left = user_type.is_some() && person.status == Some(Status::Suspended);
+        let is_exempt =
+            (is_owner && !has_left) || existing.service_accounts.contains(&person.row.id);
         if is_exempt {
             findings.note(UserNote::Skipped, person);
         }
@@ -91,7 +105,8 @@ pub(super) async fn compare(
     jobs: &mut JobReader<'_>,
     findings: &mut Findings<'_>,
 ) -> Result<Leavers, ImportError> {
-    let sync = Sync { org, options, kept_groups: kept_groups(options, jobs)? };
+    let stores_marks = reader.cluster_version().await? >= ClusterVersion::V6;
+    let sync = Sync { org, stores_marks, kept_groups: kept_groups(options, jobs)? };
     for person in people.iter_mut() {
         let rows = jobs.read(person, findings);
         sync.compare_person(person, &rows, jobs, findings);
@@ -104,6 +119,13 @@ pub(super) async fn compare(
     let mut leavers = Leavers::among(people, jobs.existing);
     if let Some(selector) = &options.suspend_missing {
         leavers.add_missing(reader, org, selector, people, jobs.existing, findings.notes).await?;
+    }
+
+    if !stores_marks {
+        leavers.forget_reasons();
+        let remedy = "until `cluster upgrade`, a job whose row was deleted looks like a loan: to \
+                      end one, run `bailiwick user-group members remove GROUP USER --place PLACE`";
+        findings.notes.warn_of(UserNote::LoansKept, remedy);
     }
     Ok(leavers)
 }
@@ -126,7 +148,8 @@ fn kept_groups(
 
 struct Sync<'a> {
     org: &'a OrgCode,
-    options: &'a SyncOptions,
+    /// Whether the cluster can store what came from a sync.
+    stores_marks: bool,
     kept_groups: HashSet<UserGroupId>,
 }
 
@@ -163,12 +186,13 @@ impl Sync<'_> {
         memberships.ordinary.retain(|group, _| self.kept_groups.contains(group));
         memberships.placed.retain(|it| self.kept_groups.contains(&it.group));
         add_jobs(&mut memberships, person, &before, &jobs, &places, reader, findings);
+        let marks = self.job_marks(user, &memberships, &jobs);
         memberships
             .placed
             .extend(self.remaining_loans(person, &before, rows, &jobs, reader, findings));
 
         let after = Position { places, memberships };
-        person.effect.changes = changes::of_person(self.org, person, &after, reader);
+        person.effect.changes = changes::of_person(self.org, person, &after, marks, reader);
         if jobs.iter().any(|job| periods::lifts_date(job, &before, rows, reader)) {
             findings.note(UserNote::DateLifted, person);
         }
@@ -189,7 +213,8 @@ impl Sync<'_> {
         reader: &JobReader<'_>,
     ) -> Option<UserNote> {
         let has_job = jobs.iter().any(|job| has_time_left(job.period, reader.now));
-        let is_being_suspended = person.status_change.is_some();
+        let is_being_suspended = person.status_change.is_some_and(|change| !change.active);
+        let is_being_resumed = person.status_change.is_some_and(|change| change.active);
         let Some(user) = reader.existing.user(person) else {
             return (has_job && !is_being_suspended).then_some(UserNote::Joiner);
         };
@@ -198,7 +223,7 @@ impl Sync<'_> {
         let had_job = had.iter().any(|it| !self.kept_groups.contains(&it.group));
 
         // Someone who was suspended with a job may be under investigation.
-        if !user.active {
+        if !user.active && !is_being_resumed {
             let is_rehire = !had_job && has.iter().any(|it| !self.kept_groups.contains(&it.group));
             let note = if is_rehire { UserNote::Rehire } else { UserNote::StillSuspended };
             return has_job.then_some(note);
@@ -211,7 +236,8 @@ impl Sync<'_> {
     }
 }
 
-/// An own place stays while it has a job, or while no job remains. An admin's places always stay.
+/// An own place stays while it has a job, or while no job remains. An admin's places say what they
+/// administer, so those above a store stay too, and an admin who keeps one gains no other.
 fn own_places(
     person: &UserImport,
     user: Option<&User>,
@@ -219,14 +245,20 @@ fn own_places(
     rows: &[Listed],
 ) -> Vec<Place> {
     let listed = sorted(rows.iter().filter(|row| row.is_live).flat_map(|row| &row.places));
-    match user {
-        None => person.row.places.value().cloned().unwrap_or_else(|| first_places(rows)),
-        Some(user) if user.user_type != UserType::Standard || listed.is_empty() => had.to_vec(),
-        Some(_) if !had.iter().any(|place| listed.contains(place)) => first_places(rows),
-        Some(_) => {
-            let staying = had.iter().filter(|place| listed.contains(place));
-            sorted(staying.chain(places_without_groups(rows)))
-        }
+    let Some(user) = user else {
+        return person.row.places.value().cloned().unwrap_or_else(|| first_places(rows));
+    };
+    if listed.is_empty() {
+        return had.to_vec();
+    }
+
+    let is_admin = user.user_type == UserType::Admin;
+    let stays =
+        |place: &&Place| listed.contains(place) || (is_admin && !matches!(place, Place::Store(_)));
+    match sorted(had.iter().filter(stays)) {
+        staying if staying.is_empty() => first_places(rows),
+        staying if is_admin => staying,
+        staying => sorted(staying.iter().chain(places_without_groups(rows))),
     }
 }
 

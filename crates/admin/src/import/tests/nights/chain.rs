@@ -1,24 +1,26 @@
-//! A chain in which each group permits one action, and the decisions about its staff.
+//! A chain in which each group permits one action and a set grants one permission, and the
+//! decisions about its staff.
 
 use std::collections::BTreeSet;
 
 use bailiwick_policy::action_resource::ActionResource;
-use bailiwick_policy::command::Command;
+use bailiwick_policy::command::{Assign, Command, PutMode, UserRow, Verb};
 use bailiwick_policy::decide::evaluate::decide;
-use bailiwick_policy::decide::request::{Context, Subject, Verdict};
+use bailiwick_policy::decide::request::{Ask, Context, Subject, Verdict};
 use bailiwick_policy::decide::selection::Asked;
 use bailiwick_policy::ids::{ObjectId, Tick, UserId};
 use bailiwick_policy::model::memberships::{PlaceMembers, Placement};
 use bailiwick_policy::mutation::Mutation;
-use bailiwick_policy::object::{Object, User};
-use bailiwick_policy::place::Bounds;
+use bailiwick_policy::object::{Object, User, UserType};
+use bailiwick_policy::permission::Action;
+use bailiwick_policy::place::{Bounds, Place};
 use bailiwick_policy::state::State;
+use bailiwick_policy::version::ClusterVersion;
 use bailiwick_testkit::random::SeededRng;
 use futures::executor::block_on;
 
 use super::staff::{Job, PEOPLE, email};
-use crate::backend::Writer;
-use crate::import::{ImportKind, Layout, read_and_validate};
+use crate::import::{ImportKind, Layout, Notes, read_and_validate};
 use crate::policy_file::{self, ApplyOptions};
 use crate::testing::{TestBackend, acme};
 use crate::yaml::Budget;
@@ -28,6 +30,7 @@ pub const GROUPS: usize = 3;
 pub const STORES: [(&str, i64); 3] =
     [("time_zone: Asia/Tokyo", 9), ("time_zone: America/Phoenix", -7), ("currency: GBP", 0)];
 const HOUR_MS: i64 = 3_600_000;
+const MODULE: &str = "Member Care/Customer PII";
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Permit {
@@ -43,13 +46,13 @@ pub type Access = BTreeSet<Permit>;
 
 pub struct Night {
     pub after_each_batch: Vec<Access>,
-    pub warnings: Vec<String>,
+    pub notes: Notes,
 }
 
 pub struct Chain(TestBackend);
 
 impl Chain {
-    pub fn new() -> Self {
+    pub fn new(version: ClusterVersion) -> Self {
         let mut text = "zones: { all: { name: All } }\nstores:\n".to_owned();
         for (store, (details, _)) in STORES.iter().enumerate() {
             text +=
@@ -59,8 +62,10 @@ impl Chain {
         text.extend((0..GROUPS).map(|n| format!("  g{n}: {{ name: G{n} }}\n")));
         text += "rules:\n";
         text.extend((0..GROUPS).map(|n| format!("  r{n}: {{ group: g{n}, allow: work/g{n} }}\n")));
+        text += &format!("permission-sets:\n  desk: {{ name: Desk, grants: {{ {MODULE}: V }} }}\n");
 
         let backend = TestBackend::new();
+        backend.cluster().state.cluster_version = version;
         let source = policy_file::load(text.as_bytes(), Budget::LOCAL).unwrap();
         let state = backend.cluster().state.clone();
         for command in policy_file::plan(source, &state, &acme(), ApplyOptions::default()).unwrap()
@@ -96,7 +101,7 @@ impl Chain {
             self.0.given(batch.command);
             after_each_batch.push(self.access());
         }
-        Night { after_each_batch, warnings: file.notes.warnings }
+        Night { after_each_batch, notes: file.notes }
     }
 
     pub fn access(&self) -> Access {
@@ -105,7 +110,26 @@ impl Chain {
             let user = self.user(person).unwrap();
             state.put(&Object::User(User { active: true, ..user }.into()));
         }
+        self.access_in(state)
+    }
 
+    /// The people who can use a group's right in the coming days, as they are.
+    pub fn working(&self) -> BTreeSet<usize> {
+        let state = self.0.cluster().state.clone();
+        self.access_in(state).into_iter().map(|permit| permit.person).collect()
+    }
+
+    /// The stores at which a person can use the permission set.
+    pub fn desks_of(&self, person: usize) -> BTreeSet<usize> {
+        let Some(id) = self.id(person) else { return BTreeSet::new() };
+        let state = &self.0.cluster().state;
+        let asked = || Asked::Plain(Ask::Module { module: MODULE, action: Action::View });
+        (0..STORES.len())
+            .filter(|store| is_permitted(state, id.as_str(), asked(), *store))
+            .collect()
+    }
+
+    fn access_in(&self, mut state: State) -> Access {
         let users = Vec::from_iter((0..PEOPLE).filter_map(|it| Some((it, self.user(it)?))));
         let mut access = Access::new();
         for hour in self.sampled_hours() {
@@ -115,8 +139,10 @@ impl Chain {
                 for (group, store) in
                     (0..GROUPS).flat_map(|it| (0..STORES.len()).map(move |at| (it, at)))
                 {
-                    let permit = Permit { person, group, store, hour };
-                    access.extend(is_permitted(&state, user.id.as_str(), permit).then_some(permit));
+                    let action = Box::new(ActionResource::new("work", &format!("g{group}")));
+                    if is_permitted(&state, user.id.as_str(), Asked::Action(action), store) {
+                        access.insert(Permit { person, group, store, hour });
+                    }
                 }
             }
         }
@@ -142,24 +168,41 @@ impl Chain {
         (0..PEOPLE).filter(|person| self.is_active(*person) == Some(false)).collect()
     }
 
-    pub fn resume_some(&self, rng: &mut SeededRng) {
-        for person in self.suspended().into_iter().filter(|_| rng.one_in(2)) {
-            self.0.given(Command::Resume { target: self.object(person) });
-        }
+    pub fn resume(&self, person: usize) {
+        self.0.given(Command::Resume { target: self.object(person) });
     }
 
-    pub fn suspend_someone(&self, rng: &mut SeededRng) {
-        if let Some(person) = rng.choose(&self.people()) {
-            self.0.given(Command::Suspend { target: self.object(*person) });
-        }
+    pub fn suspend(&self, person: usize) {
+        self.0.given(Command::Suspend { target: self.object(person) });
     }
 
-    /// Removes a person, and returns whether that warned that a sync can create them again.
-    pub fn remove(&self, person: usize) -> bool {
-        let removal = Command::Remove { target: self.object(person), force: true };
-        let preview = block_on(self.0.preview(std::slice::from_ref(&removal), false)).unwrap();
-        self.0.given(removal);
-        preview.warnings.iter().any(|warning| warning.contains("suspend users instead"))
+    pub fn remove(&self, person: usize) {
+        self.0.given(Command::Remove { target: self.object(person), force: true });
+    }
+
+    pub fn erase(&self, person: usize) {
+        self.suspend(person);
+        let id = self.id(person).unwrap();
+        self.0.given(Mutation::EraseUser { org: acme(), id }.into_command());
+    }
+
+    pub fn make_admin(&self, person: usize) {
+        let row = UserRow::new(self.id(person).unwrap());
+        let rows = vec![UserRow { user_type: Some(UserType::Admin), ..row }];
+        self.0.given(Command::PutUsers { org: acme(), mode: PutMode::Edit, rows });
+    }
+
+    /// Assigns the permission set wherever a person works.
+    pub fn give_desk(&self, person: usize) {
+        let desk =
+            Assign { bundle: "desk".into(), places: vec![Place::Org], bounds: Bounds::ALWAYS };
+        self.0.given(Command::AssignSets {
+            org: acme(),
+            user: self.id(person).unwrap(),
+            verb: Verb::Add,
+            sets: vec![desk],
+            permissions: Vec::new(),
+        });
     }
 
     /// The present ID of a person, which depends on the file that created them.
@@ -214,8 +257,7 @@ impl Chain {
     }
 }
 
-fn is_permitted(state: &State, user: &str, Permit { group, store, .. }: Permit) -> bool {
-    let asked = Asked::Action(Box::new(ActionResource::new("work", &format!("g{group}"))));
+fn is_permitted(state: &State, user: &str, asked: Asked<'_>, store: usize) -> bool {
     let place = format!("store:s{store}");
 
     let context = Context { place: Some(&place), ..Context::default() };

@@ -75,35 +75,19 @@ impl Staff {
         self.0.values().flatten().copied().collect()
     }
 
-    pub fn lists(&self, person: usize) -> bool {
-        !self.0[&person].is_empty()
-    }
-
     /// The people who have rows, and no active one.
     pub fn inactive(&self) -> BTreeSet<usize> {
-        let listed = self.0.iter().filter(|(person, _)| self.lists(**person));
+        let listed = self.0.iter().filter(|(_, jobs)| !jobs.is_empty());
         listed.filter(|(_, jobs)| jobs.iter().all(|it| !it.is_active)).map(|(id, _)| *id).collect()
     }
 
-    pub fn csv(&self, columns: Columns) -> String {
-        let date = |day: i64| moment(Tick(day as u64 * 86_400_000))[..10].to_owned();
-        let line = |id: &str, always: &str, dates: &str| {
-            let id = columns.has_ids.then_some(id);
-            let dates = columns.has_dates.then_some(dates);
-            Vec::from_iter([id, Some(always), dates].into_iter().flatten()).join(",") + "\n"
-        };
-
-        let mut text = line("Staff no", "Email,Name,Store,Group,Terminated", "Start date,End date");
-        for Job { person, group, store, first_day, last_day, is_active } in self.rows() {
-            let no_end = ["", "9999-12-31", "0000-00-00"][person % 3];
-            let start = first_day.map(date).unwrap_or_default();
-            let end = last_day.map_or(no_end.to_owned(), date);
-            let terminated = if is_active { "No" } else { "Yes" };
-
-            let always = format!("{},P {person},s{store},g{group},{terminated}", email(person));
-            text += &line(&format!("p{person}"), &always, &format!("{start},{end}"));
+    /// The rows of an export, which is sometimes cut short.
+    pub fn exported_rows(&self, rng: &mut SeededRng) -> Vec<Job> {
+        let mut rows = self.rows();
+        if rng.one_in(5) {
+            rows.truncate(1 + rng.below(rows.len()));
         }
-        text
+        rows
     }
 }
 
@@ -116,6 +100,27 @@ pub struct Columns {
 
 impl Columns {
     pub const ALL: Self = Self { has_ids: true, has_dates: true };
+
+    pub fn csv(self, rows: &[Job]) -> String {
+        let date = |day: i64| moment(Tick(day as u64 * 86_400_000))[..10].to_owned();
+        let line = |id: &str, always: &str, dates: &str| {
+            let id = self.has_ids.then_some(id);
+            let dates = self.has_dates.then_some(dates);
+            Vec::from_iter([id, Some(always), dates].into_iter().flatten()).join(",") + "\n"
+        };
+
+        let mut text = line("Staff no", "Email,Name,Store,Group,Status", "Start date,End date");
+        for &Job { person, group, store, first_day, last_day, is_active } in rows {
+            let no_end = ["", "9999-12-31", "0000-00-00"][person % 3];
+            let start = first_day.map(date).unwrap_or_default();
+            let end = last_day.map_or(no_end.to_owned(), date);
+            let status = if is_active { "Active" } else { "Terminated" };
+
+            let always = format!("{},P {person},s{store},g{group},{status}", email(person));
+            text += &line(&format!("p{person}"), &always, &format!("{start},{end}"));
+        }
+        text
+    }
 
     pub fn layout(self, users: UserOptions) -> Layout {
         let id = ColumnMapping { ours: "id".to_owned(), theirs: "Staff no".to_owned() };

@@ -362,7 +362,10 @@ impl UserBody {
     fn set_flags(self, edits: &mut Edits<'_>, id: UserId, current: Option<&Entry>) {
         let target = ObjectId::User(edits.org.clone(), id);
         let is_active = current.and_then(|entry| entry.item.is_active()).unwrap_or(true);
-        edits.set_active(&target, is_active, self.active);
+        // Suspending a user again keeps the sync that suspended them from resuming them.
+        let overrules_sync = self.active == Some(false)
+            && matches!(current, Some(Entry { item: Item::User { user }, .. }) if user.more().sync.missing);
+        edits.set_active(&target, is_active || overrules_sync, self.active);
         let external_id = self.external_id.map(|id| AttachmentValue::ExternalId(id.0));
         edits.attach(&target, current, AttachmentKind::ExternalId, external_id);
         if let Some(is_marked) = self.service_account {

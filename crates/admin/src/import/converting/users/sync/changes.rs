@@ -1,10 +1,13 @@
 //! The objects that a sync replaces to give a person their new position.
 
+use std::collections::BTreeSet;
+
 use bailiwick_policy::command::{Field, PutMode};
 use bailiwick_policy::ids::{ObjectId, OrgCode, Tick, UserGroupId};
 use bailiwick_policy::model::memberships::{PlacedMembership, PlacedMemberships};
 use bailiwick_policy::object::{
-    Attachment, AttachmentKind, AttachmentValue, Delta, Membership, Meta, Object, User,
+    Attachment, AttachmentKind, AttachmentValue, Delta, Membership, Meta, Object, SyncMarks,
+    SyncedJob, User,
 };
 use bailiwick_policy::place::Bounds;
 
@@ -16,15 +19,23 @@ pub(super) fn of_person(
     org: &OrgCode,
     person: &UserImport,
     position: &Position,
+    jobs: BTreeSet<SyncedJob>,
     reader: &JobReader<'_>,
 ) -> Vec<Delta> {
-    // An earlier batch suspends a leaver.
-    let stays_active = person.status_change.is_none();
-    let before = reader.existing.user(person);
-    let before = before.map(|user| User { active: user.active && stays_active, ..user.clone() });
+    // An earlier batch suspends a leaver. Whoever returns is resumed together with their new jobs.
+    let status = person.status_change.map(|change| change.active);
+    let mut before = reader.existing.user(person).cloned();
+    if status == Some(false) {
+        before = before.map(|user| user.with_active(false));
+    }
+
     let Some(after) = updated_user(org, person, before.as_ref(), position, reader) else {
         return Vec::new();
     };
+    let mut after = after.with_sync_marks(SyncMarks { jobs, ..after.more().sync });
+    if let Some(active) = status {
+        after = after.with_active(active);
+    }
 
     let placed = placed_memberships(&after, position, reader);
     let mut temporary = reader.existing.temporary_places(&after.id).to_vec();
@@ -77,7 +88,7 @@ fn updated_user(
         id: person.row.id.clone(),
         name: person.row.name.clone().or_else(|| Some(before?.name.clone()))?,
         user_type,
-        active: before.map_or(person.status_change.is_none(), |user| user.active),
+        active: before.is_none_or(|user| user.active),
         meta: before.map(|user| user.meta.clone()).unwrap_or_default(),
         more: None,
     };
