@@ -133,6 +133,7 @@ mod slow {
             Planted::SkipReadQuorum,
             Planted::LateFreshness,
             Planted::ScheduleStaysPending,
+            Planted::UnconfirmedUpgrade,
             Planted::ApplyBeforeSync,
             Planted::TrustEmptyNode,
         ] {

@@ -34,6 +34,8 @@ pub enum Planted {
     LateFreshness,
     /// A schedule stays pending after its run.
     ScheduleStaysPending,
+    /// An upgrade ignores the members that do not respond.
+    UnconfirmedUpgrade,
     /// A snapshot is taken, and the log is purged, before the state is flushed.
     PurgeBeforeFlush,
     /// Entries are applied before they are on this node's disk.
@@ -65,6 +67,7 @@ impl Planted {
             Self::SkipReadQuorum => "skip-read-quorum",
             Self::LateFreshness => "late-freshness",
             Self::ScheduleStaysPending => "schedule-stays-pending",
+            Self::UnconfirmedUpgrade => "unconfirmed-upgrade",
             Self::PurgeBeforeFlush => "purge-before-flush",
             Self::ApplyBeforeSync => "apply-before-sync",
             Self::SkipChecksum => "skip-checksum",

@@ -11,7 +11,7 @@ use bailiwick_policy::ids::CredentialId;
 use bailiwick_policy::outcome::Outcome;
 use bailiwick_rpc::api::{ApiError, UpgradeReply, UpgradeRequest};
 use bailiwick_rpc::peer::{PeerClient, PeerFault, PeerFaultCode};
-use bailiwick_storage::{PeerNode, Views};
+use bailiwick_storage::{PeerNode, Planted, Views};
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep, timeout_at};
@@ -204,7 +204,10 @@ impl Upgrader {
             return Err(Failure::Retry("a membership change is in progress".to_owned()));
         };
         let term = self.term_as_leader().ok_or_else(leadership_moved)?;
-        let report = report(&self.consensus, &self.views).await;
+        let mut report = report(&self.consensus, &self.views).await;
+        if Planted::UnconfirmedUpgrade.is_active() {
+            report.nodes.retain(|node| node.error.is_none());
+        }
         let planned = plan(report, request.up_to).map_err(Failure::Refused)?;
         if request.dry_run || planned.to == planned.from {
             return Ok(planned);

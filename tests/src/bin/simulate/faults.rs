@@ -47,6 +47,8 @@ pub enum Fault {
     /// The wall clock jumps by this many milliseconds, and back when the fault ends.
     ClockJump(usize, i64),
     Transfer(usize),
+    /// One attempt to raise the cluster version.
+    Upgrade,
     /// An object is wrong in memory, until the node exits or is restarted.
     WrongObject(usize),
 }
@@ -64,6 +66,15 @@ impl Fault {
             _ => vec![one],
         };
         let millis = |choices: &[u64]| Duration::from_millis(pick(choices));
+
+        // An upgrade is most at risk while a node is down.
+        let is_one_down = all.iter().filter(|it| world.run(**it).is_none()).count() == 1;
+        if world.newest_view().is_some_and(|view| operator::can_upgrade(&view))
+            && random_ratio(1, if is_one_down { 3 } else { 30 })
+        {
+            return Self::Upgrade;
+        }
+
         match random_range(0..25) {
             0 | 1 => Self::Kill(some),
             2..=4 => Self::PowerLoss(some),
@@ -111,7 +122,7 @@ impl Fault {
     }
 
     pub async fn end(&self, world: &'static World) {
-        if !matches!(self, Self::Transfer(_)) {
+        if !matches!(self, Self::Transfer(_) | Self::Upgrade) {
             trace::event(format_args!("end of {self:?}"));
         }
         self.set(world, false).await;
@@ -178,7 +189,8 @@ impl Fault {
                 let to = world.node(*machine).map(|node| node.config.node);
                 spawn_local(operator::change_members(world, MemberChange::Transfer { to }));
             }
-            Self::Transfer(_) => {}
+            Self::Upgrade if is_on => drop(spawn_local(operator::upgrade(world))),
+            Self::Transfer(_) | Self::Upgrade => {}
             Self::WrongObject(machine) if is_on => memory::flip_store(world, *machine),
             Self::WrongObject(machine) => {
                 if world.run(*machine).is_some_and(|run| run.process.has_wrong_memory()) {

@@ -10,6 +10,7 @@ use bailiwick_rpc::api::At;
 use bailiwick_storage::{LogId, View, content_hash};
 
 use crate::invariants::{Invariant, ensure};
+use crate::scheduler::now;
 
 /// Hashing a whole state is slow, so it is compared only at every so many entries.
 const CONTENT_INTERVAL: u64 = 64;
@@ -22,6 +23,8 @@ pub struct History {
     content_hashes: BTreeMap<u64, [u8; 32]>,
     /// When each revision was first seen on a node, or a later one.
     pub first_seen: BTreeMap<Revision, Duration>,
+    /// When each node was running.
+    pub uptimes: BTreeMap<u64, Vec<Range<Duration>>>,
     pub writes: Vec<Write>,
     pub reads: Vec<Read>,
     /// The due time of each requested schedule, by its reason.
@@ -32,6 +35,8 @@ pub struct History {
     pub erased_names: Vec<String>,
     /// The number of acknowledged approvals.
     pub approvals: usize,
+    /// When each cluster version was first requested.
+    pub upgrades: BTreeMap<ClusterVersion, Duration>,
     /// How often each kind of fault was injected.
     pub faults: BTreeMap<String, usize>,
 }
@@ -80,6 +85,14 @@ pub struct Read {
 impl History {
     pub fn count_fault(&mut self, kind: &str) {
         *self.faults.entry(kind.to_owned()).or_default() += 1;
+    }
+
+    pub fn started(&mut self, node: u64) {
+        self.uptimes.entry(node).or_default().push(now()..Duration::MAX);
+    }
+
+    pub fn stopped(&mut self, node: u64) {
+        self.uptimes.entry(node).or_default().last_mut().expect("it has started").end = now();
     }
 
     /// Records a node's state, which must equal that of any node after the same entry.

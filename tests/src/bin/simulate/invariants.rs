@@ -36,7 +36,7 @@ pub enum Invariant {
     AppliedAnswers,
     /// Each schedule runs once and not early, and the replicated clock never goes back.
     Time,
-    /// Removed IDs never return. The cluster version never falls.
+    /// Removed IDs never return. The version never falls, and rises only if all members confirm.
     Membership,
     /// The storage opens after every crash.
     Reopening,
@@ -80,6 +80,17 @@ fn check_states(history: &History) {
         removed.extend(old.members.difference(&new.members).copied());
         ensure(Invariant::Membership, new.members.is_disjoint(&removed), step);
         ensure(Invariant::Membership, old.version <= new.version, step);
+        if old.version < new.version && old.revision > Revision(0) {
+            // A stopped node could come back with an older build. A node goes on with a request
+            // whose client has given up, so any request for this version may have raised it.
+            let requested = history.upgrades[&new.version];
+            let raised = history.applied_at(new.revision).expect("it was seen");
+            let is_confirmed = old.members.intersection(&new.members).all(|node| {
+                history.uptimes[node].iter().any(|up| up.start < raised && requested < up.end)
+            });
+            let reason = format_args!("a member was down during the upgrade to {new:?}");
+            ensure(Invariant::Membership, is_confirmed, reason);
+        }
     }
 }
 

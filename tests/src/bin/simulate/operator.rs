@@ -1,12 +1,15 @@
-//! What an operator does while faults go on: membership changes, and replacements of nodes.
+//! What an operator does while faults go on: upgrades, and replacements of nodes.
 
 use std::time::Duration;
 
-use bailiwick_rpc::api::{MemberChange, MemberChangeRequest};
+use bailiwick_policy::version::{ClusterVersion, VersionRange};
+use bailiwick_rpc::api::{MemberChange, MemberChangeRequest, UpgradeRequest};
+use bailiwick_storage::View;
 use tokio::time::sleep;
 
 use crate::invariants::{Invariant, ensure};
 use crate::node::Crash;
+use crate::scheduler::now;
 use crate::trace;
 use crate::world::{World, addresses};
 
@@ -19,6 +22,21 @@ pub enum DataLoss {
     Wiped,
     /// It is replaced by a copy from before the node's last start.
     Restored,
+}
+
+pub fn can_upgrade(view: &View) -> bool {
+    view.state.cluster_version < VersionRange::SUPPORTED.max
+}
+
+/// Makes one attempt to raise the cluster version by one.
+pub async fn upgrade(world: &World) {
+    let Some(view) = world.newest_view() else { return };
+    let version = ClusterVersion(view.state.cluster_version.0 + 1);
+    world.history.borrow_mut().upgrades.entry(version).or_insert_with(now);
+    let request = UpgradeRequest { up_to: Some(version), ..UpgradeRequest::default() };
+    let result = world.operator.upgrade(request).await;
+    let result = result.map(|reply| reply.to).map_err(|error| error.to_string());
+    trace::event(format_args!("upgrade: {result:?}"));
 }
 
 /// Makes one attempt to change the membership. Returns whether it succeeded.

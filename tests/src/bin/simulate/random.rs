@@ -4,6 +4,7 @@ use std::sync::atomic::Ordering::SeqCst;
 use std::time::Duration;
 
 use bailiwick_client::Change;
+use bailiwick_policy::version::WRITABLE_MIN;
 use bailiwick_storage::engine::Database;
 use futures::FutureExt;
 use futures::future::{join_all, select_all};
@@ -40,6 +41,10 @@ pub fn settings() -> Settings {
     // Idle nodes spend most of their time on read barriers, so fewer of them make a run faster.
     if random_ratio(3, 4) {
         config += "freshness_interval_ms = 500\n";
+    }
+    // Such a cluster has an upgrade ahead of it.
+    if random_ratio(2, 3) {
+        config += &format!("initial_version = {WRITABLE_MIN}\n");
     }
 
     let nodes = if random_ratio(1, 3) { 5 } else { 3 };

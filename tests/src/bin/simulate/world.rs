@@ -195,6 +195,7 @@ impl World {
         let Some(mut node) = self.node(machine).filter(|node| node.run.is_none()) else { return };
         let id = node.config.node;
         trace::event(format_args!("node {id} starts on machine {machine}"));
+        self.history.borrow_mut().started(id);
         let run = node.start();
         spawn_local(self.observe(id, run.clone()));
         spawn_local(self.reap(machine, run));
@@ -204,6 +205,7 @@ impl World {
         let Some(mut node) = self.node(machine) else { return };
         let Some(run) = node.run.clone() else { return };
         node.crash(crash);
+        self.history.borrow_mut().stopped(node.config.node);
         self.record_state(node.config.node, &run, true);
     }
 
