@@ -1,4 +1,5 @@
-//! The cluster version: how older data reaches version 5, and which peers are refused.
+//! The cluster version: how a new cluster and older data get theirs, upgrades, and which peers are
+//! refused.
 
 use bailiwick_node::config::{Config, Overrides};
 use bailiwick_policy::command::Command;
@@ -83,7 +84,16 @@ async fn connect_unversioned(cluster: &Cluster) -> Result<Connected, ConnectErro
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_new_cluster_starts_at_version_5_whatever_its_initial_version() {
+async fn a_new_cluster_starts_at_the_newest_version() {
+    let cluster = Cluster::start(Settings { nodes: 1, ..settings() }).await;
+
+    all_at(&cluster, ClusterVersion::V6).await;
+    assert_eq!(cluster.equal().await.0, Revision(1), "the audit log has no raise");
+    assert_eq!(cluster.cli(ORG).expect(0, &UPGRADE).field("outcome"), "unchanged");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_cluster_that_starts_at_version_5_stays_there_until_an_operator_upgrades_it() {
     let progress = Progress::begin();
     let cluster = Cluster::start(Settings { initial_version: Some(1), ..settings() }).await;
     let cli = cluster.cli(ORG);
@@ -92,15 +102,15 @@ async fn a_new_cluster_starts_at_version_5_whatever_its_initial_version() {
     let is_warning = |line: &str| line.contains("no effect") && line.contains("initial_version");
     assert!(log.lines().any(is_warning), "{log}");
 
-    progress.phase("there is nothing to upgrade");
+    progress.phase("the status says what awaits the upgrade");
     let status = cli.expect(0, &["cluster", "status", "--json"]).json();
     assert_eq!(status["cluster_version"], 5);
     for node in status["nodes"].as_array().expect("nodes") {
-        assert_eq!(node["versions"], json!({"min": 1, "max": 5}));
+        assert_eq!(node["versions"], json!({"min": 1, "max": 6}));
         assert_eq!(node["build"], node["version"]);
     }
-    let follower = cluster.others(cluster.leader().await)[0].client_addr.clone();
-    assert_eq!(cli.at(&[follower]).expect(0, &UPGRADE).field("outcome"), "unchanged");
+    let status = cli.expect(0, &["cluster", "status"]);
+    assert!(status.stdout.contains("only after `cluster upgrade`"), "{status}");
 
     seed::retailer(&cluster.node(1).caller, ORG, 1).await;
     progress.phase("an owner may not upgrade");
@@ -117,6 +127,19 @@ async fn a_new_cluster_starts_at_version_5_whatever_its_initial_version() {
     let owner = bailiwick_client::Client::connect(config).expect("a client");
     let error = owner.upgrade(UpgradeRequest::default()).await.expect_err("forbidden");
     assert!(error.to_string().starts_with(ApiError::FORBIDDEN), "{error}");
+
+    progress.phase("a member that is down prevents the upgrade");
+    let others = cluster.others(cluster.leader().await);
+    let through_follower = cli.at(std::slice::from_ref(&others[0].client_addr));
+    others[1].process.kill();
+    assert_eq!(through_follower.expect(1, &UPGRADE).field("code"), ApiError::NODE_UNREACHABLE);
+
+    progress.phase("the upgrade takes effect once");
+    cluster.start_node(others[1].id).await;
+    cluster.fresh().await;
+    assert_eq!(through_follower.expect(0, &UPGRADE).field("outcome"), "done");
+    all_at(&cluster, ClusterVersion::V6).await;
+    assert_eq!(cli.expect(0, &UPGRADE).field("outcome"), "unchanged");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -147,7 +170,7 @@ async fn an_older_cluster_applies_its_changes_in_flight_and_then_raises_itself()
             cluster.start_node(node.id).await;
         }
         cluster.fresh().await;
-        assert_eq!(cluster.cli(ORG).expect(0, &UPGRADE).field("outcome"), "unchanged");
+        all_at(&cluster, ClusterVersion::V5).await;
         assert_eq!(cluster.equal().await, before);
         for at in [base, raised] {
             let check = check_of(ORG, "till:s1/t1", "GET", "/", At::AtExactly(at));

@@ -103,5 +103,5 @@ fn only_the_long_version_shows_the_commit_and_the_cluster_versions() {
     assert_eq!(text(&bailiwick(&["-V"]).stdout), "bailiwick 0.2.0\n");
     let long = text(&bailiwick(&["--version"]).stdout);
     assert!(long.starts_with("bailiwick 0.2.0\ncommit: "), "{long}");
-    assert!(long.ends_with("\ncluster versions: 1 to 5\n"), "{long}");
+    assert!(long.ends_with("\ncluster versions: 1 to 6\n"), "{long}");
 }

@@ -15,6 +15,14 @@ pub const RULES: u32 = 15;
 /// without asking the members, so every peer and follower must support it.
 pub const WRITABLE_MIN: ClusterVersion = ClusterVersion::V5;
 
+/// What each version after [`WRITABLE_MIN`] enables, as operators and owners are told.
+const FEATURES: &[(ClusterVersion, &str)] = &[
+    (ClusterVersion::V6, "a sync ends the dated jobs whose rows are deleted"),
+    (ClusterVersion::V6, "a sync resumes whom it suspended as missing"),
+    (ClusterVersion::V6, "imports cannot recreate removed or erased users"),
+    (ClusterVersion::V6, "any gateway's key can be limited to a place"),
+];
+
 /// A cluster version. Nothing lowers it. A leader plans only from version 5 on, so versions 1 to 4
 /// describe data that older releases have stored.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
@@ -38,6 +46,17 @@ impl ClusterVersion {
     /// and the place of a gateway's key.
     pub const V6: Self = Self(6);
 
+    /// What an upgrade from this version to `newer` enables.
+    pub fn features_up_to(self, newer: Self) -> impl Iterator<Item = &'static str> {
+        let enabled = FEATURES.iter().filter(move |(since, _)| self < *since && *since <= newer);
+        enabled.map(|(_, feature)| *feature)
+    }
+
+    /// The features of this build that a cluster at this version lacks until it is upgraded.
+    pub fn awaited_features(self) -> impl Iterator<Item = &'static str> {
+        self.features_up_to(VersionRange::SUPPORTED.max)
+    }
+
     /// Rejects a change that needs a newer version than this one, which is the cluster's.
     pub fn require(self, needed: Self) -> Result<(), Rejection> {
         if needed <= self {
@@ -46,7 +65,7 @@ impl ClusterVersion {
 
         let message = format!(
             "this change requires cluster version {needed}, but the cluster is at version {self}: \
-             finish upgrading every node, then retry"
+             upgrade every node, run `bailiwick cluster upgrade`, then retry"
         );
         Err(Rejection::new(RejectionCode::VersionRequired, message))
     }

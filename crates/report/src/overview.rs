@@ -60,6 +60,7 @@ pub fn overview(state: &State, viewer: &Viewer, code: &OrgCode, now: Tick) -> Op
         proposals: proposals(&names),
         reviews: open_reviews(state, viewer, org).into(),
         schedules: schedules::open(state, viewer, &names),
+        cluster_version: Some(state.cluster_version),
     })
 }
 

@@ -112,8 +112,8 @@ pub struct Config {
     /// every node. Once the cluster has formed, the Raft log determines membership, but a member
     /// whose entry has an `id` is also contacted at the address in this list.
     pub initial_members: Vec<InitialMember>,
-    /// Has no effect: a new cluster starts at version 5. The node logs a warning if the value is
-    /// lower.
+    /// Cluster version at which a new cluster starts, by default the newest. Set it to 5 on every
+    /// node if 0.1.4 must be able to join. A lower value counts as 5, with a warning.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub initial_version: Option<u32>,
     /// Maximum staleness, in milliseconds. A node that has not confirmed within this time that it

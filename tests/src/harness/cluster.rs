@@ -50,7 +50,7 @@ pub struct Settings {
     pub disks: Option<u64>,
     /// Whether a test can delay each node's syncs.
     pub slow_syncs: bool,
-    /// The cluster version at which the preceding release forms the cluster. If absent, it is 5.
+    /// The cluster version at which the cluster starts. If absent, it is the build's newest one.
     pub initial_version: Option<u32>,
     /// Environment variables of single nodes: the node's ID, the name and the value.
     pub env: Vec<(u64, &'static str, &'static str)>,

@@ -1,6 +1,6 @@
 //! Describes the cluster version and the builds of the nodes.
 
-use bailiwick_rpc::api::{Build, VersionRange, VersionReport};
+use bailiwick_rpc::api::{Build, ClusterVersion, VersionRange, VersionReport};
 
 use crate::api::CallError;
 
@@ -10,10 +10,25 @@ pub(crate) fn status_lines(report: Result<&VersionReport, &CallError>) -> Vec<St
     let summary = format!("cluster version: {}", version.as_deref().unwrap_or("unknown"));
     match report {
         Ok(report) => {
-            [summary].into_iter().chain(build_lines(report)).chain(advice(report)).collect()
+            let mut lines = vec![summary];
+            lines.extend(build_lines(report));
+            lines.extend(advice(report));
+            lines.extend(awaited_lines(report));
+            lines
         }
         Err(error) => vec![format!("{summary} ({error})")],
     }
+}
+
+/// One line for each feature that the cluster version does not allow yet.
+fn awaited_lines(report: &VersionReport) -> impl Iterator<Item = String> {
+    let features = report.cluster_version().into_iter().flat_map(ClusterVersion::awaited_features);
+    features.map(describe_awaited)
+}
+
+/// Says that a feature awaits the upgrade.
+pub fn describe_awaited(feature: &str) -> String {
+    format!("only after `cluster upgrade`: {feature}")
 }
 
 /// One line for each distinct build, with the nodes that run it.

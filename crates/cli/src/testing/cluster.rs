@@ -206,7 +206,7 @@ pub(super) fn report(fake: &Fake) -> VersionReport {
         }
         let mut build = Build::current("5e1f07c3");
         if others.contains(&id) {
-            build.supports.max = ClusterVersion::V4;
+            build.supports.max = ClusterVersion::V5;
         }
         let cluster_version = Some(fake.version());
         MemberVersion { id, name: None, build: Some(build), cluster_version, error: None }
@@ -225,7 +225,7 @@ pub(super) fn upgrade(fake: &Fake, request: UpgradeRequest) -> Result<UpgradeRep
     if report.available_upgrade().is_none() {
         return Err(CallError::new(ApiError::NODE_UNREACHABLE, "node 3 is unreachable"));
     }
-    let enables = vec!["the audit log records membership changes".to_owned()];
+    let enables = from.features_up_to(to).map(str::to_owned).collect();
     let mut reply = UpgradeReply { from, to, revision: None, enables, report };
     if !request.dry_run {
         fake.set_version(to);

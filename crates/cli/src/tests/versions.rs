@@ -7,11 +7,11 @@ use super::{Exit, bailiwick, bailiwick_typing, done};
 use crate::api::CallError;
 use crate::testing::Fake;
 
-/// A cluster at version 4 whose nodes are all reachable and support version 5.
+/// A cluster at version 5 whose nodes are all reachable and support version 6.
 fn upgradable() -> Fake {
     let fake = Fake::empty();
     fake.dead.set(Vec::new());
-    fake.set_version(ClusterVersion::V4);
+    fake.set_version(ClusterVersion::V5);
     fake
 }
 
@@ -28,9 +28,9 @@ fn the_status_follows_a_rolling_upgrade() {
         text
     };
     fake.other_builds.set(vec![3]);
-    let mixed = "cluster version: 4\n\
-        build 0.2.0, commit 5e1f07c3, supports versions 1 to 5: nodes 1, 2\n\
-        build 0.2.0, commit 5e1f07c3, supports versions 1 to 4: node 3\nmixed builds";
+    let mixed = "cluster version: 5\n\
+        build 0.2.0, commit 5e1f07c3, supports versions 1 to 6: nodes 1, 2\n\
+        build 0.2.0, commit 5e1f07c3, supports versions 1 to 5: node 3\nmixed builds";
     assert!(status().contains(mixed), "{}", status());
 
     fake.dead.set(vec![3]);
@@ -39,9 +39,10 @@ fn the_status_follows_a_rolling_upgrade() {
     fake.dead.set(Vec::new());
     fake.other_builds.set(Vec::new());
     assert!(status().contains("upgrade due: run `bailiwick cluster upgrade`"));
+    assert!(status().contains("only after `cluster upgrade`: imports cannot recreate removed"));
 
     done(&fake, "cluster upgrade --yes");
-    assert!(status().contains("cluster version: 5\n") && !status().contains("upgrade"));
+    assert!(status().contains("cluster version: 6\n") && !status().contains("upgrade"));
 }
 
 #[test]
@@ -50,12 +51,12 @@ fn the_json_status_has_the_build_of_each_node() {
     fake.other_builds.set(vec![2]);
     fake.dead.set(vec![3]);
     let status = done(&fake, "cluster status --json").json();
-    assert_eq!(field(&status, "/cluster_version"), 4);
+    assert_eq!(field(&status, "/cluster_version"), 5);
     let build = |at| {
         ["build", "commit", "versions"].map(|key| field(&status, &format!("/nodes/{at}/{key}")))
     };
-    assert_eq!(build(0), [json!("0.2.0"), json!("5e1f07c3"), json!({"min": 1, "max": 5})]);
-    assert_eq!(build(1), [json!("0.2.0"), json!("5e1f07c3"), json!({"min": 1, "max": 4})]);
+    assert_eq!(build(0), [json!("0.2.0"), json!("5e1f07c3"), json!({"min": 1, "max": 6})]);
+    assert_eq!(build(1), [json!("0.2.0"), json!("5e1f07c3"), json!({"min": 1, "max": 5})]);
     assert_eq!(build(2), [Value::Null, Value::Null, Value::Null]);
     assert_eq!(field(&status, "/nodes/0/state"), "follower");
 }
@@ -70,9 +71,9 @@ fn a_dry_run_shows_the_builds_and_the_way_back() {
     ] {
         let text = done(&fake, line).stdout;
         for part in [
-            "4 → 5",
+            "5 → 6",
             "node 3: build 0.2.0, commit 5e1f07c3",
-            "membership changes",
+            "imports cannot recreate removed",
             "bailiwick cluster backup",
             "nothing was changed",
         ] {
@@ -80,7 +81,7 @@ fn a_dry_run_shows_the_builds_and_the_way_back() {
         }
     }
     assert_eq!(done(&fake, "cluster upgrade --dry-run --json").field("outcome"), "dry_run");
-    assert_eq!(fake.version(), ClusterVersion::V4);
+    assert_eq!(fake.version(), ClusterVersion::V5);
 }
 
 #[test]
@@ -94,18 +95,18 @@ fn an_upgrade_needs_confirmation() {
     assert_eq!(bailiwick(&fake, "--read-only cluster upgrade --yes").exit, Exit::Failed);
     let cancelled = bailiwick_typing(&fake, "cluster upgrade", || Ok("yes\n".to_owned()));
     assert!(cancelled.exit == Exit::Failed && cancelled.stderr.contains("cluster backup"));
-    assert_eq!(fake.version(), ClusterVersion::V4);
+    assert_eq!(fake.version(), ClusterVersion::V5);
 
-    let confirmed = bailiwick_typing(&fake, "cluster upgrade", || Ok("5\n".to_owned()));
+    let confirmed = bailiwick_typing(&fake, "cluster upgrade", || Ok("6\n".to_owned()));
     assert!(
-        confirmed.stdout.starts_with("raised the cluster version from 4 to 5"),
+        confirmed.stdout.starts_with("raised the cluster version from 5 to 6"),
         "{confirmed:?}"
     );
     let sent = fake.upgrades.borrow().last().cloned().expect("a request");
-    assert_eq!((sent.dry_run, sent.up_to), (false, Some(ClusterVersion::V5)));
+    assert_eq!((sent.dry_run, sent.up_to), (false, Some(ClusterVersion::V6)));
 
     let again = bailiwick_typing(&fake, "cluster upgrade", || unreachable!("nothing to confirm"));
-    assert!(again.exit == Exit::Done && again.stdout.contains("already at version 5"), "{again:?}");
+    assert!(again.exit == Exit::Done && again.stdout.contains("already at version 6"), "{again:?}");
     assert_eq!(done(&fake, "cluster upgrade --yes --json").field("outcome"), "unchanged");
 }
 
@@ -128,10 +129,10 @@ fn an_entry_without_changes_reads_well() {
     let fake = upgradable();
     assert_eq!(done(&fake, "cluster upgrade --yes --reason rolled --json").field("revision"), "2");
     let list = done(&fake, "audit list").stdout;
-    assert!(list.contains("cluster upgrade to version 5") && list.contains("rolled"), "{list}");
+    assert!(list.contains("cluster upgrade to version 6") && list.contains("rolled"), "{list}");
     assert!(done(&fake, "audit show 2").stdout.ends_with("changes   0\n"));
     let event = done(&fake, "audit watch --from 1 --count 1").stdout;
-    assert_eq!(event, "2  operator  cluster upgrade to version 5  “rolled”\n");
+    assert_eq!(event, "2  operator  cluster upgrade to version 6  “rolled”\n");
 }
 
 #[test]

@@ -9,6 +9,7 @@ use crate::object::Meta;
 use crate::place::Place;
 use crate::report::reviews::ReviewSummary;
 use crate::schedule::{Failure, ScheduleId, ScheduleStatus};
+use crate::version::ClusterVersion;
 
 /// The number of items in each list. The totals count the rest.
 pub const LISTED: usize = 20;
@@ -35,6 +36,8 @@ pub struct Overview {
     pub reviews: Listed<ReviewSummary>,
     /// Failed schedules, then pending ones by due time.
     pub schedules: Listed<ScheduleSummary>,
+    /// The cluster version. A node of 0.1.4 omits it.
+    pub cluster_version: Option<ClusterVersion>,
 }
 
 /// The first [`LISTED`] items of a list.

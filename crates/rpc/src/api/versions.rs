@@ -140,7 +140,7 @@ mod tests {
     #[test]
     fn the_long_version_starts_with_the_package_version() {
         let lines = |commit| Build::current(commit).long_version();
-        assert_eq!(lines("0123abcd"), "0.2.0\ncommit: 0123abcd\ncluster versions: 1 to 5");
+        assert_eq!(lines("0123abcd"), "0.2.0\ncommit: 0123abcd\ncluster versions: 1 to 6");
         assert!(lines("").contains("\ncommit: unknown\n"));
     }
 
@@ -154,9 +154,9 @@ mod tests {
         let new = |version| member(Some(Build::current("")), version);
         let available =
             |other| VersionReport { nodes: vec![new(Some(1)), other] }.available_upgrade();
-        assert_eq!(available(new(Some(1))), Some(ClusterVersion::V5));
-        assert_eq!(available(new(None)), Some(ClusterVersion::V5), "an empty learner");
-        assert_eq!(available(new(Some(5))), None, "the first member only lags");
+        assert_eq!(available(new(Some(1))), Some(ClusterVersion::V6));
+        assert_eq!(available(new(None)), Some(ClusterVersion::V6), "an empty learner");
+        assert_eq!(available(new(Some(6))), None, "the first member only lags");
         let supports = VersionRange { min: ClusterVersion::V1, max: ClusterVersion::V1 };
         let older = Build { supports, ..Build::current("") };
         assert_eq!(available(member(Some(older), Some(1))), None);

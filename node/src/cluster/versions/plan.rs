@@ -2,9 +2,6 @@
 
 use bailiwick_rpc::api::{ApiError, ClusterVersion, UpgradeReply, VersionReport};
 
-/// What each version after `WRITABLE_MIN` enables, as the preview of an upgrade lists it.
-const FEATURES: &[(ClusterVersion, &str)] = &[];
-
 /// Plans an upgrade to the newest version that every member confirms, but not beyond `up_to`.
 ///
 /// There is nothing to do if no member supports a newer version. If some do, the error names each
@@ -27,8 +24,7 @@ pub(super) fn plan(
         None => return Err(blocked_error(&report, from)),
     };
 
-    let enabled = FEATURES.iter().filter(|(version, _)| from < *version && *version <= to);
-    let enables = enabled.map(|(_, feature)| (*feature).to_owned()).collect();
+    let enables = from.features_up_to(to).map(str::to_owned).collect();
     Ok(UpgradeReply { from, to, revision: None, enables, report })
 }
 
@@ -119,9 +115,9 @@ mod tests {
 
     #[test]
     fn exactly_the_versions_that_an_operator_raises_list_what_they_enable() {
-        for version in (1..=VersionRange::SUPPORTED.max.0).map(ClusterVersion) {
-            let is_listed = FEATURES.iter().any(|(listed, _)| *listed == version);
-            assert_eq!(is_listed, version > WRITABLE_MIN, "{version}");
+        for version in 2..=VersionRange::SUPPORTED.max.0 {
+            let enables = plan(cluster(version - 1, &[version]), None).unwrap().enables;
+            assert_eq!(enables.is_empty(), version <= WRITABLE_MIN.0, "{version}");
         }
     }
 }

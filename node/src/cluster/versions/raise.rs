@@ -1,4 +1,5 @@
-//! Raises a cluster to the oldest version that this build can write, without an operator.
+//! Gives a new cluster its first version, and raises an older cluster to the oldest version that
+//! this build can write, without an operator.
 //!
 //! The raise cannot wait for `cluster upgrade`, because a leader that cannot write lets no grant
 //! expire. It cannot happen offline, because a stopped node does not know which of its last entries
@@ -9,12 +10,12 @@ use std::time::Duration;
 use bailiwick_pdp::task::ticker;
 use bailiwick_policy::command::Actor;
 use bailiwick_policy::outcome::Outcome;
-use bailiwick_policy::version::WRITABLE_MIN;
+use bailiwick_policy::version::{ClusterVersion, WRITABLE_MIN};
 use bailiwick_rpc::api::{ApiError, At};
 use tokio::time::{Instant, sleep};
 use tracing::{error, info, warn};
 
-use super::upgrade_event;
+use super::{report, upgrade_event};
 use crate::cluster::Cluster;
 use crate::cluster::consensus::Consensus;
 use crate::cluster::propose::Proposed;
@@ -81,18 +82,29 @@ async fn propose(cluster: &Cluster) {
     let Ok(read) = cluster.reader.read(&At::Linearizable).await else { return };
     let from = read.view.state.cluster_version;
     let is_formed = read.view.state.cluster.is_some();
+    let to = if is_formed { WRITABLE_MIN } else { initial_version(cluster).await };
     let Some(at) = cluster.clock.timestamp().await else { return };
 
     // A new cluster has had no other version, so its audit log has nothing to record.
-    let event = is_formed.then(|| upgrade_event(Actor::System, WRITABLE_MIN, None, at));
-    match cluster.consensus.raise_version(WRITABLE_MIN, event, RAISE_WAIT).await {
+    let event = is_formed.then(|| upgrade_event(Actor::System, to, None, at));
+    match cluster.consensus.raise_version(to, event, RAISE_WAIT).await {
         Proposed::Applied { outcome: Outcome::Committed { changed: true, .. }, .. }
             if is_formed =>
         {
-            info!(%from, to = %WRITABLE_MIN, "cluster version raised");
+            info!(%from, %to, "cluster version raised");
         }
         Proposed::Applied { .. } | Proposed::NotLeader | Proposed::PreviewOutdated => {}
         Proposed::Failed(error) => error!(%error, "cannot raise the cluster version"),
         Proposed::Unknown(reason) => warn!(reason, "cannot raise the cluster version: retrying"),
     }
+}
+
+/// The version of a new cluster: the newest that the responding members support, unless the
+/// configuration asks for an older one.
+async fn initial_version(cluster: &Cluster) -> ClusterVersion {
+    let report = report(&cluster.consensus, &cluster.views).await;
+    let common = report.common_max().unwrap_or(WRITABLE_MIN);
+
+    let limit = cluster.config.initial_version.map_or(common, ClusterVersion);
+    common.min(limit).max(WRITABLE_MIN)
 }

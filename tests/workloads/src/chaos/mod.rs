@@ -17,7 +17,7 @@ mod summary;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use bailiwick_policy::version::ClusterVersion;
+use bailiwick_policy::version::{ClusterVersion, VersionRange};
 use bailiwick_testkit::random::SeededRng;
 use bailiwick_tests::harness::upgrade::{self, UPGRADE_EVENT};
 use bailiwick_tests::harness::{
@@ -104,7 +104,8 @@ pub async fn run(plan: Plan, settings: Settings, progress: &Progress) -> Judged 
         builds.roll_forward(&cluster).await;
         writers.acknowledged(CHANGES_BETWEEN).await;
     }
-    upgrade::all_at(&cluster, ClusterVersion::V5).await;
+    let version = initial_version.map_or(VersionRange::SUPPORTED.max, |_| ClusterVersion::V5);
+    upgrade::all_at(&cluster, version).await;
 
     progress.phase("all is well: judge");
     if let Some(planted) = planted {

@@ -25,8 +25,8 @@ pub enum Shutdown {
     Kill,
 }
 
-/// Rolls a cluster forward from `version`. One that starts at version 5 is also rolled back, and
-/// forward again.
+/// Rolls a cluster forward from `version`, and then upgrades it. One that starts at version 5 is
+/// first rolled back, and forward again.
 pub async fn check_rolling(
     old: &Programs,
     new: &Programs,
@@ -42,8 +42,9 @@ pub async fn check_rolling(
     for (name, build) in stages {
         let stage = run.begin(name).await;
         roll::replace_nodes(&run, &stage, build).await;
-        run.verify(stage).await;
+        run.verify(stage, ClusterVersion::V5).await;
     }
+    run.upgrade().await;
 }
 
 /// Kills all nodes of a cluster at `version`, and starts the new build on their directories. One
@@ -58,6 +59,6 @@ pub async fn check_outage(old: &Programs, new: &Programs, version: ClusterVersio
     for (name, build) in stages {
         let mut stage = run.begin(name).await;
         roll::kill_all(&run, &mut stage, build).await;
-        run.verify(stage).await;
+        run.verify(stage, ClusterVersion::V5).await;
     }
 }

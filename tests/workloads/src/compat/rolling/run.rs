@@ -3,20 +3,20 @@
 use std::time::Instant;
 
 use bailiwick_policy::ids::Revision;
-use bailiwick_policy::version::ClusterVersion;
+use bailiwick_policy::version::{ClusterVersion, VersionRange};
 
 use super::Shutdown;
 use super::checks::{API_KEY, Checks, SUBJECT, Tally};
 use bailiwick_tests::compat::Programs;
 use bailiwick_tests::harness::stream::Log;
-use bailiwick_tests::harness::upgrade::{UPGRADE_EVENT, all_at};
+use bailiwick_tests::harness::upgrade::all_at;
 use bailiwick_tests::harness::{Cluster, Gateway, Nginx, Route, Settings, Stream, seed};
 
 const ORG: &str = "acme";
 const WRITERS: usize = 4;
 /// Each stage writes to stores of its own, so that every write is a change.
 const STORES_PER_STAGE: usize = 2 * WRITERS;
-const STAGES_MAX: usize = 3;
+const STAGES_MAX: usize = 4;
 /// The checks and the writes that must succeed both before and after the steps of each stage.
 pub const LOAD_MIN: usize = 20;
 
@@ -103,9 +103,16 @@ impl Run {
         Stage { name, began: Instant::now(), writers, tally: Tally::default(), unavailable: 0 }
     }
 
+    /// Runs `cluster upgrade` under load, as a stage of its own.
+    pub async fn upgrade(&mut self) {
+        let stage = self.begin("cluster upgrade").await;
+        self.cluster.cli(ORG).expect(0, &["cluster", "upgrade", "--yes"]);
+        self.verify(stage, VersionRange::SUPPORTED.max).await;
+    }
+
     /// Ends a stage, prints its summary, and asserts that nothing failed or was lost, and that the
-    /// cluster is at version 5.
-    pub async fn verify(&mut self, stage: Stage) {
+    /// cluster is at `version`.
+    pub async fn verify(&mut self, stage: Stage, version: ClusterVersion) {
         let Stage { name, began, writers, mut tally, unavailable } = stage;
         writers.acknowledged(LOAD_MIN).await;
         self.checks.permitted(LOAD_MIN).await;
@@ -139,11 +146,11 @@ impl Run {
         // operation on the cluster.
         let events =
             log.cluster_events(&self.cluster.node(1).caller, self.revision, revision).await;
-        let was_raised = self.version < ClusterVersion::V5;
-        assert_eq!(events, vec![UPGRADE_EVENT; usize::from(was_raised)], "{name}");
-        all_at(&self.cluster, ClusterVersion::V5).await;
+        let raise = format!("cluster upgrade to version {version}");
+        assert_eq!(events, vec![raise; usize::from(self.version < version)], "{name}");
+        all_at(&self.cluster, version).await;
 
-        self.version = ClusterVersion::V5;
+        self.version = version;
         self.revision = revision;
         self.logs.push(log);
         for log in &self.logs {

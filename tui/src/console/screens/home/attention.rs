@@ -12,6 +12,7 @@ use super::pane::{Line, Link, Pane};
 use super::{CLUSTER_HISTORY, LINT, LINT_EVERY_MS, SUMMARY, is_operator, summary};
 use crate::api::CallError;
 use crate::cli::cluster::health::{Fault, faults};
+use crate::cli::versions::describe_awaited;
 use crate::console::health;
 use crate::console::screens::followers;
 use crate::console::screens::prelude::*;
@@ -102,6 +103,7 @@ fn collect_issues(model: &Model) -> Vec<Issue> {
         issues.extend(review_issues(model, overview));
         issues.extend(observed_stores_issue(overview));
         issues.extend(locked_out_issue(overview));
+        issues.extend(upgrade_issues(model, overview));
         issues.extend(schedule_issues(model, overview));
     }
     issues.extend(lint_issue(model));
@@ -283,6 +285,17 @@ fn locked_out_issue(overview: &Overview) -> Option<Issue> {
     let counts = overview.applications.filter(|counts| counts.locked_out > 0)?;
     let text = format!("{} without a valid key", counted(counts.locked_out, "application"));
     Some(Issue::warning(text, View::Applications, ""))
+}
+
+/// What awaits `cluster upgrade`. It concerns those who sync staff and enrol stores, and not the
+/// admins of some places.
+fn upgrade_issues(model: &Model, overview: &Overview) -> Vec<Issue> {
+    let Some(version) = overview.cluster_version.filter(|_| model.sees_all()) else {
+        return Vec::new();
+    };
+
+    let issue = |feature| Issue::new(Tone::Warn, describe_awaited(feature));
+    version.awaited_features().map(issue).collect()
 }
 
 fn schedule_issues(model: &Model, overview: &Overview) -> Vec<Issue> {
