@@ -7,9 +7,9 @@
 
 use crate::{
     access, access_rule, action_table, audit_retention, command, condition, directory, effects,
-    erasure, exclusion, follower, hours, intent, issuer, local_limits, memberships, object,
-    outcome, people, permission, place, platform, proposal, provider_session, review, schedule,
-    sign_in, temporary_places,
+    erasure, exclusion, follower, former_user, hours, intent, issuer, local_limits, memberships,
+    object, outcome, people, permission, place, platform, proposal, provider_session, review,
+    schedule, sign_in, temporary_places,
 };
 
 macro_rules! structs {
@@ -81,7 +81,7 @@ structs! {
     platform::PlatformEndpoint { id, template, endpoint_privilege, privileges, by_type }
     people::Clock { tick, meta }
     proposal::Proposal { org, id, maker, user, until, planned_at, reason, command, meta }
-    object::Tombstone { org, what, meta }
+    object::Tombstone { org, what, meta, former_user }
     outcome::Recorded { actor, at, outcome, idempotency }
     outcome::Rejection { code, message, examples, count }
     outcome::AuditRow { revision, at, org, actor, actor_label, request_id, job, reason, command,
@@ -199,6 +199,11 @@ structs! {
     intent::IntendedRule { id, group, allow, property }
     local_limits::LocalLimits { limits, derived, exceptions }
     local_limits::LocalLimit { place, bounds, amount }
+}
+
+// Cluster version 6, with `Tombstone::former_user`.
+structs! {
+    former_user::FormerUser { identifiers, deleted_by }
 }
 
 // Cluster version 6, with `UserMore::sync`.

@@ -167,6 +167,14 @@ fn the_marks_of_a_sync() {
 }
 
 #[test]
+fn the_place_of_a_gateway() {
+    let object = sample::people::limited_gateway();
+    let value = golden("object-credential-v6-place", &keys::object::value(&object));
+    assert_eq!(object.min_version(), ClusterVersion::V6);
+    assert_eq!(keys::object::decode(&keys::object::key(&object.id()), &value), Ok(object));
+}
+
+#[test]
 fn the_audit_retention() {
     let floor = Some(Floor { revision: Revision(7), head: [4; 32] });
     let (value, meta) = (Retention { days: Some(400), floor }, Meta::default());
