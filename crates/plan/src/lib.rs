@@ -241,6 +241,7 @@ fn plan_with_origin(
         // what an earlier one conflicts with.
         if !matches!(origin, Origin::Part) && *submission.actor != Actor::System {
             exclusions::check(state, &after, &plan.changes, now)?;
+            access::conditions::check_new(state, &after, submission.mutation, &plan.changes)?;
             access::fallbacks::check(state, &after, submission.mutation, &plan.changes)?;
         }
         plan.after = Some(after);

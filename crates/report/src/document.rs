@@ -25,7 +25,7 @@ use convert::*;
 pub use hours::HoursPart;
 pub use limits::LimitsPart;
 pub use parts::*;
-pub use rules::RulePart;
+pub use rules::{RuleInFile, RulePart};
 pub use times::FileTime;
 
 mod attachments;

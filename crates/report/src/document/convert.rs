@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use bailiwick_model::access::{Class, Grant, Level, Levels, Narrow};
 use bailiwick_model::action_table::Table;
+use bailiwick_model::condition::Test;
 use bailiwick_model::condition::explicit_time_zone;
 use bailiwick_model::ids::*;
 use bailiwick_model::issuer::Issuer;
@@ -95,10 +96,18 @@ impl<'a> Difference<'a> {
         self.changes.push(change);
     }
 
-    /// Returns the table with its scopes in the order and spelling that a command would give them.
-    pub(super) fn in_canonical_form(&self, mut table: Table) -> Table {
+    /// Returns an entity's table with its scopes in the order and spelling that a command would give
+    /// them, and without the tests that only an export has added to its stored rows.
+    pub(super) fn in_canonical_form(&self, entity: &EntityId, mut table: Table) -> Table {
         if let Some(org) = self.after.orgs.get(&self.code) {
+            let stored = org.attachments.action_table(&self.code, entity);
             for row in &mut table.rows {
+                let mut old_rows = stored.into_iter().flat_map(|table| &table.rows);
+                if let Some(old) = old_rows.find(|old| {
+                    old.action == row.action && Test::exported(&old.require) == row.require
+                }) {
+                    row.require.clone_from(&old.require);
+                }
                 row.scopes = sorted(row.scopes.iter().map(|id| canonical(org, id)).collect());
             }
         }
@@ -521,7 +530,11 @@ pub(super) fn under_break_glass(org: &OrgState, wanted: Store) -> (Store, Option
 }
 
 pub(super) fn action_tables(org: &OrgState) -> BTreeMap<EntityId, ActionTablePart> {
-    org.tables().map(|(id, table)| (id.clone(), table.clone().into())).collect()
+    let exported = |mut table: Table| {
+        table.rows.iter_mut().for_each(|row| row.require = Test::exported(&row.require));
+        table.into()
+    };
+    org.tables().map(|(id, table)| (id.clone(), exported(table.clone()))).collect()
 }
 
 fn external_id(org: &OrgState, target: &ObjectId) -> Option<Arc<str>> {
