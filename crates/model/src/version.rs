@@ -65,7 +65,7 @@ impl ClusterVersion {
 
         let message = format!(
             "this change requires cluster version {needed}, but the cluster is at version {self}: \
-             upgrade every node, run `bailiwick cluster upgrade`, then retry"
+             upgrade every node, raise the cluster version, then retry"
         );
         Err(Rejection::new(RejectionCode::VersionRequired, message))
     }
