@@ -19,7 +19,7 @@ fn derived_request_ids_match_the_release() {
     let mut mismatches = Vec::new();
     for line in golden.lines() {
         let (expected, command) = line.split_once(' ').expect("an ID and a command line");
-        let seen = shelled(&fake, &format!("--json --request-id {BASE} {command}"));
+        let seen = shelled(&fake, &format!("--json --yes --request-id {BASE} {command}"));
         if !seen.stdout.contains(&format!(r#""request_id":"{expected}""#)) {
             mismatches.push(format!("{line}\n  => {}{}", seen.stdout.trim(), seen.stderr.trim()));
         }

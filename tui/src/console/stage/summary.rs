@@ -112,7 +112,7 @@ pub fn combined_outcome(
         .iter()
         .any(|it| matches!((&it.before, &it.after), (None, Some(Object::Tombstone(_)))))
     {
-        lines.push(("▲ The ID cannot be reused.".to_owned(), theme.warn));
+        lines.push(("▲ A removed ID cannot be reused".to_owned(), theme.warn));
     }
     lines
 }

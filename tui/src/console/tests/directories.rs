@@ -66,7 +66,7 @@ fn a_directory_is_created_linked_and_removed_by_keys() {
     let mut driver = at(driver.world.copy(), View::Directories);
     driver.press("+").type_text("mia").press("enter").type_text("m.hart").press("enter");
     assert_eq!(title(&driver), "Link user Mia Hart to directory okta");
-    driver.press("p enter").seconds(1);
+    driver.press("p enter y").seconds(1);
     assert!(driver.world.org(ORG).attachments.link(&mia()).is_some(), "{}", driver.screen());
 
     let mut driver = at(driver.world.copy(), View::Directories);
@@ -74,7 +74,7 @@ fn a_directory_is_created_linked_and_removed_by_keys() {
     assert_shows(&driver, &["unlink the directory's users"]);
     driver.press("ctrl-t");
     assert_eq!(title(&driver), "Unlink user Mia Hart");
-    driver.press("p enter").seconds(1);
+    driver.press("p enter y").seconds(1);
     assert!(driver.world.org(ORG).attachments.link(&mia()).is_none(), "{}", driver.screen());
 }
 

@@ -366,7 +366,7 @@ fn ag_33_observe_mode_is_toggled_for_stores_and_marks_would_be_denials() {
 #[test]
 fn ag_33_the_default_group_can_be_set_to_observe_mode() {
     let mut driver = Driver::settled();
-    driver.press("4 /").type_text("pos").press("enter o p enter");
+    driver.press("4 /").type_text("pos").press("enter o p enter y");
     let org = driver.world.org(ORG);
     assert!(org.org.default_observe && org.org.default_group.is_some());
     driver.press("4");
@@ -862,7 +862,7 @@ fn a_membership_change_is_reported_in_a_cluster_without_an_org() {
 fn deleting_a_record_warns_that_its_id_cannot_be_reused() {
     let mut driver = Driver::over(staffed());
     driver.press("3 /").type_text("tess").press("enter d p enter");
-    assert!(driver.screen().contains("The ID cannot be reused"), "{}", driver.screen());
+    assert!(driver.screen().contains("A removed ID cannot be reused"), "{}", driver.screen());
 }
 
 #[test]

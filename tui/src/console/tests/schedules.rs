@@ -48,6 +48,6 @@ fn a_staged_change_is_scheduled_listed_and_cancelled() {
     open_tab(&mut driver.model, View::Schedules);
     driver.seconds(2);
     assert_shows(&driver, &["pending", "-12-31T15:00:00Z", "lose access"]);
-    driver.press("d p").seconds(1).press("enter").seconds(2);
+    driver.press("d p").seconds(1).press("enter y").seconds(2);
     assert_eq!(statuses(&driver), [ScheduleStatus::Cancelled], "{}", driver.screen());
 }
