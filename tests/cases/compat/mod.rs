@@ -116,7 +116,9 @@ async fn every_cluster_version_has_data_that_opens() {
     let released = ClusterVersion::V5;
     let mut newest = data::objects(&Release::new(NEWEST_RELEASE), &programs()).await;
     for version in (released.0..=VersionRange::SUPPORTED.max.0).skip(1) {
-        newest = formats::check(ClusterVersion(version), &programs()).await;
+        let version = ClusterVersion(version);
+        newest = formats::check(version, &programs()).await;
+        assert!(newest.iter().any(|object| object.min_version() == version), "{version}");
     }
     assert_every_kind(&newest);
 }

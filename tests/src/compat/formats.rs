@@ -24,6 +24,7 @@ pub async fn check_version_1_log(programs: &Programs) {
 pub async fn check(version: ClusterVersion, programs: &Programs) -> Vec<Object> {
     let scratch = tempfile::tempdir().expect("a temporary directory");
     let release = copy_of_newest_release(scratch.path());
+    copy_directory(&additions().join("files"), &scratch.path().join("files"));
 
     let fixtures = fixtures(version);
     if !fixtures.exists() {
@@ -55,9 +56,13 @@ fn fixtures(version: ClusterVersion) -> PathBuf {
     crate::tidy::root().join(format!("tests/formats/cluster-version-{version}"))
 }
 
+fn additions() -> PathBuf {
+    crate::tidy::root().join("tests/formats/additions")
+}
+
 /// Appends the additions to the release's transcripts, and records them. Each must succeed.
 async fn record(release: &Release, programs: &Programs) {
-    let directory = crate::tidy::root().join("tests/formats/additions");
+    let directory = additions();
     let released = [data::PENDING, data::QUERIES, data::RESOLVE].map(|name| {
         let mut transcript = release.transcript(name);
         let released = transcript.steps.len();
