@@ -4,7 +4,7 @@
 //! Implementations authorize every call and return only what the caller may see.
 
 use bailiwick_policy::command::Command;
-use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
+use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision, Tick, UserId};
 use bailiwick_policy::model::hours::Hours;
 use bailiwick_policy::object::Attachment;
 use bailiwick_policy::report::list::{Item, List};
@@ -32,11 +32,17 @@ pub trait Reader {
     /// Returns the opening hours of all places.
     fn hours(&self, org: &OrgCode) -> impl Future<Output = Result<Vec<Hours>, CallError>>;
 
+    /// Returns the users whom a pending proposal or schedule would resume. Only for owners.
+    fn resumptions(&self, org: &OrgCode) -> impl Future<Output = Result<Vec<ObjectId>, CallError>>;
+
     /// Returns the cluster's current time.
     fn time(&self) -> impl Future<Output = Result<Tick, CallError>>;
 
     /// Returns the cluster version, which decides what a change may store.
     fn cluster_version(&self) -> impl Future<Output = Result<ClusterVersion, CallError>>;
+
+    /// Returns the caller's ID, if the caller is a user.
+    fn caller(&self) -> impl Future<Output = Result<Option<UserId>, CallError>>;
 
     /// Returns whether the caller is an owner or a platform operator.
     fn is_owner(&self) -> impl Future<Output = Result<bool, CallError>>;

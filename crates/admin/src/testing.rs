@@ -5,12 +5,13 @@ use std::sync::{Mutex, MutexGuard};
 
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::command::{Actor, Command, Envelope, PutMode, StoreRow};
-use bailiwick_policy::ids::{CredentialId, ObjectId, OrgCode, RequestId, Revision, Tick};
+use bailiwick_policy::ids::{CredentialId, ObjectId, OrgCode, RequestId, Revision, Tick, UserId};
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
 use bailiwick_policy::model::hours::Hours;
 use bailiwick_policy::object::{Attachment, Secret};
 use bailiwick_policy::outcome::{Outcome, Rejection};
 use bailiwick_policy::plan::execute::{Known, execute, outcome_of};
+use bailiwick_policy::plan::pending_resumptions;
 use bailiwick_policy::report::attachments::visible_attachments;
 use bailiwick_policy::report::list::{self, Anchor, Item, List, ListQuery};
 use bailiwick_policy::report::preview::preview;
@@ -197,12 +198,20 @@ impl Reader for TestBackend {
         Ok(self.cluster().state.orgs[org].hours.values().map(|hours| (**hours).clone()).collect())
     }
 
+    async fn resumptions(&self, org: &OrgCode) -> Result<Vec<ObjectId>, CallError> {
+        Ok(pending_resumptions(&self.cluster().state.orgs[org]))
+    }
+
     async fn time(&self) -> Result<Tick, CallError> {
         Ok(self.cluster().now())
     }
 
     async fn cluster_version(&self) -> Result<ClusterVersion, CallError> {
         Ok(self.cluster().state.cluster_version)
+    }
+
+    async fn caller(&self) -> Result<Option<UserId>, CallError> {
+        Ok(None)
     }
 
     async fn is_owner(&self) -> Result<bool, CallError> {

@@ -59,7 +59,7 @@ use draft::Draft;
 pub use events::ClusterEvent;
 pub use rows::{RowFault, endpoint_id, faults};
 pub use staff::periods::union as union_of_periods;
-pub use workflow::deferred::{Forecast, forecast, targets};
+pub use workflow::deferred::{Forecast, forecast, pending_resumptions, targets};
 pub use workflow::proposals::could_decide;
 pub use workflow::requests::can_be_requested;
 pub use workflow::undo::{inverse, inverse_changes, is_undoable, undoes};

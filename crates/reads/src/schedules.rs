@@ -4,7 +4,7 @@ use bailiwick_pdp::Error;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::OrgCode;
 use bailiwick_policy::mutation::Mutation;
-use bailiwick_policy::plan::targets;
+use bailiwick_policy::plan::{pending_resumptions, targets};
 use bailiwick_policy::report::overview;
 use bailiwick_policy::schedule::ScheduleId;
 use bailiwick_policy::state::State;
@@ -39,8 +39,11 @@ fn reply(snapshot: &Snapshot, request: SchedulesRequest) -> Result<SchedulesRepl
     let selected = visible_id.and_then(|id| state.orgs.get(&org)?.records.schedule(id));
     let command = selected.map(|(_, schedule)| Box::new(Command::clone(&schedule.command)));
 
+    let whole = state.orgs.get(&org).filter(|_| viewer.reads_all(state, org.as_str()));
+    let resumptions = whole.map(|org| pending_resumptions(org)).unwrap_or_default();
+
     let staleness_ms = snapshot.staleness_ms();
-    Ok(SchedulesReply { schedules, command, revision: state.revision, staleness_ms })
+    Ok(SchedulesReply { schedules, command, resumptions, revision: state.revision, staleness_ms })
 }
 
 fn reply_with_objects(

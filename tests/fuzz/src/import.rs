@@ -3,7 +3,7 @@
 use bailiwick_admin::backend::{CallError, Reader};
 use bailiwick_admin::import::{self, ImportKind, Layout, ParsedFile};
 use bailiwick_policy::command::Command;
-use bailiwick_policy::ids::{ObjectId, OrgCode, Tick};
+use bailiwick_policy::ids::{ObjectId, OrgCode, Tick, UserId};
 use bailiwick_policy::model::hours::Hours;
 use bailiwick_policy::object::Attachment;
 use bailiwick_policy::report::list::{Item, List};
@@ -44,12 +44,20 @@ impl Reader for EmptyOrg {
         Ok(Vec::new())
     }
 
+    async fn resumptions(&self, _: &OrgCode) -> Result<Vec<ObjectId>, CallError> {
+        Ok(Vec::new())
+    }
+
     async fn time(&self) -> Result<Tick, CallError> {
         Ok(Tick(0))
     }
 
     async fn cluster_version(&self) -> Result<ClusterVersion, CallError> {
         Ok(VersionRange::SUPPORTED.max)
+    }
+
+    async fn caller(&self) -> Result<Option<UserId>, CallError> {
+        Ok(None)
     }
 
     async fn is_owner(&self) -> Result<bool, CallError> {

@@ -3,14 +3,14 @@
 use bailiwick_admin::backend::{CallError, Reader, SubmitOutcome, Writer};
 use bailiwick_admin::policy_tests::Checker;
 use bailiwick_policy::command::Command;
-use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
+use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision, Tick, UserId};
 use bailiwick_policy::model::hours::Hours;
 use bailiwick_policy::object::Attachment;
 use bailiwick_policy::report::list::{Item, List};
 use bailiwick_policy::version::{ClusterVersion, WRITABLE_MIN};
 use bailiwick_rpc::api::{
-    At, AttachmentsRequest, OutcomeReply, PreviewReply, PreviewRequest, RowFault, SubmitRequest,
-    TestChecksReply, TestChecksRequest, encode_command,
+    At, AttachmentsRequest, OutcomeReply, PreviewReply, PreviewRequest, RowFault, SchedulesRequest,
+    SubmitRequest, TestChecksReply, TestChecksRequest, encode_command,
 };
 use bailiwick_rpc::call::{DiffRequest, FaultsRequest, OutcomeRequest, WhoAmIRequest};
 
@@ -38,6 +38,12 @@ impl Reader for Context<'_> {
         crate::context::rows::read_hours(self.api, org, self.at_for_change()).await
     }
 
+    async fn resumptions(&self, org: &OrgCode) -> Result<Vec<ObjectId>, CallError> {
+        let request =
+            SchedulesRequest { org: Some(org.clone()), id: None, at: self.at_for_change() };
+        Ok(self.api.call(request).await?.resumptions)
+    }
+
     async fn time(&self) -> Result<Tick, CallError> {
         self.now().await.map_err(call_error)
     }
@@ -45,6 +51,10 @@ impl Reader for Context<'_> {
     async fn cluster_version(&self) -> Result<ClusterVersion, CallError> {
         let reported = self.api.call(WhoAmIRequest::new()).await?.cluster_version;
         Ok(reported.unwrap_or(WRITABLE_MIN))
+    }
+
+    async fn caller(&self) -> Result<Option<UserId>, CallError> {
+        Ok(self.api.call(WhoAmIRequest::new()).await?.user.and_then(|id| id.parse().ok()))
     }
 
     async fn is_owner(&self) -> Result<bool, CallError> {

@@ -1,7 +1,7 @@
 //! The messages of the read `schedules`.
 
 use bailiwick_model::command::Command;
-use bailiwick_model::ids::{OrgCode, Revision};
+use bailiwick_model::ids::{ObjectId, OrgCode, Revision};
 use bailiwick_model::report::overview::ScheduleSummary;
 use bailiwick_model::schedule::ScheduleId;
 use serde::{Deserialize, Serialize};
@@ -26,6 +26,9 @@ pub struct SchedulesReply {
     pub schedules: Vec<ScheduleSummary>,
     /// The command of the schedule that the request selects.
     pub command: Option<Box<Command>>,
+    /// The users whom a pending schedule or proposal would resume. Empty unless the caller may read
+    /// the whole organisation.
+    pub resumptions: Vec<ObjectId>,
     pub revision: Revision,
     pub staleness_ms: u64,
 }

@@ -9,10 +9,11 @@ use bailiwick_pdp::freshness::wall_clock;
 use bailiwick_policy::authority::visibility::{Viewer, reduced};
 use bailiwick_policy::command::Command;
 use bailiwick_policy::decide::PolicyView;
-use bailiwick_policy::ids::{ObjectId, OrgCode, Tick};
+use bailiwick_policy::ids::{ObjectId, OrgCode, Tick, UserId};
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
 use bailiwick_policy::model::hours::Hours;
 use bailiwick_policy::object::Attachment;
+use bailiwick_policy::plan::pending_resumptions;
 use bailiwick_policy::report::attachments::visible_attachments;
 use bailiwick_policy::report::list::{self, Anchor, Item, List, ListQuery};
 use bailiwick_policy::state::State;
@@ -93,12 +94,21 @@ impl Reader for OrgView {
         Ok(self.visible_hours())
     }
 
+    async fn resumptions(&self, org: &OrgCode) -> Result<Vec<ObjectId>, CallError> {
+        let org = self.visible_state().orgs.get(org);
+        Ok(org.map(|org| pending_resumptions(org)).unwrap_or_default())
+    }
+
     async fn time(&self) -> Result<Tick, CallError> {
         Ok(wall_clock())
     }
 
     async fn cluster_version(&self) -> Result<ClusterVersion, CallError> {
         Ok(self.view.state.cluster_version)
+    }
+
+    async fn caller(&self) -> Result<Option<UserId>, CallError> {
+        Ok(self.viewer.user().cloned())
     }
 
     async fn is_owner(&self) -> Result<bool, CallError> {

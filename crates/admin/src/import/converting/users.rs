@@ -62,6 +62,7 @@ pub(super) async fn resolve(
     let mut jobs = JobReader::new(reader, org, rows, &existing, &mut findings).await?;
     if layout.users.sync.is_some() {
         sync::dismiss_past_leavers(rows, &mut jobs);
+        sync::spare_owner(rows, reader.caller().await?, &existing, &mut findings);
         sync::skip_exempt_users(rows, &existing, &mut findings);
     }
     compare_details(rows, &existing, &mut findings);
@@ -102,6 +103,7 @@ async fn select_rows_to_send(
 fn compare_details(rows: &mut [UserImport], existing: &Existing, findings: &mut Findings<'_>) {
     for row in rows.iter_mut() {
         identify::complete(row, existing.user(row));
+        status::check_blanks(row, findings);
         status::compare(row, existing, findings);
     }
     external_ids::compare(rows, existing, findings);

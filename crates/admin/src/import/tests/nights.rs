@@ -62,7 +62,11 @@ fn plain_imports(seed: u64) -> Result<(), TestCaseError> {
     for _ in 0..NIGHTS {
         let today = chain.next_night();
         staff.change(today, &mut rng);
-        let rows = staff.rows();
+        // A plain import refuses to say that a job which somebody holds has ended.
+        let mut rows = staff.rows();
+        rows.retain(|job| {
+            !job.is_active || job.end_hour(STORES[job.store].1) > Chain::hour_of_import(today)
+        });
         let before = chain.access();
 
         let csv = Columns::ALL.csv(&rows);

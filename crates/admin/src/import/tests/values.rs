@@ -69,7 +69,8 @@ fn breaks_in_a_name_are_collapsed_and_other_control_characters_are_named() {
 fn an_error_in_any_column_names_the_value_and_its_line() {
     let backend = TestBackend::new();
     for kind in ImportKind::ALL.into_iter().filter(|kind| *kind != ImportKind::OpenApi) {
-        let header: Vec<&str> = kind.columns().iter().map(|column| column.name).collect();
+        let read = kind.columns().iter().filter(|column| !column.needs_mapping);
+        let header: Vec<&str> = read.map(|column| column.name).collect();
         let text =
             format!("{}\n{}\n", header.join(","), vec!["wr\u{1}ong"; header.len()].join(","));
         let errors = parsed(&backend, kind, &text).errors;

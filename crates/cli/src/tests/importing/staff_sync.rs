@@ -114,13 +114,62 @@ fn um_18_a_sync_resumes_only_whom_it_suspended_as_missing() {
 fn um_18_a_sync_suspends_whoever_has_left_whatever_their_type() {
     let fake = shop();
     done(&fake, "user create eve --type owner");
+    done(&fake, "user create head --type admin --place org");
     done(&fake, "user create area --type admin --place zone:north");
 
     let text = "id,Name,Store,Group,Termination date\nkim,Kim,north-7,Cashiers,2023-10-01\n\
                 eve,Eve,Head office,,2023-10-01\nold,Old,north-7,Cashiers,2020-01-01\n";
     imported(&fake, MISSING, text);
-    let active = ["kim", "eve", "old", "max", "area", "ada"].map(|id| is_active(&fake, id));
-    assert_eq!(active, [false, false, false, false, true, true]);
+    let active = ["kim", "eve", "old", "max", "area", "head", "ada"].map(|id| is_active(&fake, id));
+    assert_eq!(active, [false, false, false, false, false, true, true]);
+}
+
+#[test]
+fn um_18_a_leaver_who_is_on_leave_does_not_return_by_schedule() {
+    let max = "max,Max,north-7,Managers,Active";
+    let dismissal = list(&[max, "kim,Kim,north-7,Cashiers,Terminated"]);
+    for (arguments, text) in
+        [("users", &dismissal), ("users --sync", &dismissal), (MISSING, &list(&[max]))]
+    {
+        let fake = shop();
+        done(&fake, "user suspend kim");
+        done(&fake, "user resume kim --when 7d");
+
+        imported(&fake, arguments, text);
+        assert_eq!(field(&fake, "schedule list --status pending", "schedules"), json!([]));
+        assert_eq!(imported(&fake, &format!("{arguments} --json"), text).field("changed"), "false");
+    }
+}
+
+#[test]
+fn um_18_a_person_who_may_have_left_is_refused() {
+    let fake = shop();
+    let ended = "id,Store,Group,Termination date\nkim,north-7,Cashiers,2023-10-01\n";
+    refused(&fake, "users", ended, &["the user still has it", "`--sync`"]);
+
+    let mixed = list(&["kim,Kim,north-7,Cashiers,Terminated", "kim,Kim,north-7,Managers,"]);
+    refused(&fake, "users --sync", &mixed, &["`--default active=true`"]);
+    imported(&fake, "users --sync --default active=true", &mixed);
+    assert_eq!(jobs(&fake, "kim"), "managers@north-7");
+}
+
+#[test]
+fn um_18_an_owner_who_cannot_be_suspended_keeps_no_other_leaver_active() {
+    let rows = ["ada,Ada,,,Terminated", "eve,Eve,,,Terminated", "kim,Kim,north-7,Cashiers,Left"];
+    for (caller, spared) in [(None, "ada"), (Some("eve"), "eve")] {
+        let mut fake = shop();
+        done(&fake, "user create eve --type owner");
+        done(&fake, "credential create user eve-key --user eve");
+        if let Some(caller) = caller {
+            fake = signed_in(fake, caller);
+        }
+
+        let seen = imported(&fake, "users --sync", &list(&rows)).stderr;
+        assert!(seen.contains(&format!("`bailiwick user suspend {spared}`")), "{seen}");
+        for id in ["ada", "eve", "kim"] {
+            assert_eq!(is_active(&fake, id), id == spared, "{id}");
+        }
+    }
 }
 
 #[test]
@@ -141,7 +190,7 @@ fn um_18_a_job_ends_with_its_row_and_a_loan_does_not() {
     for by_hand in [
         "user edit kim --name Renamed",
         "user-group members add Managers kim --place east-1 --until 2090-01-01",
-        "user move kim --from store:east-1 --to zone:east",
+        "user move kim --from-place store:east-1 --to zone:east",
     ] {
         let fake = shop();
         done(&fake, "user-group members add Cashiers kim --place north-8 --until 7d");

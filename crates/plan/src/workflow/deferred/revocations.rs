@@ -59,6 +59,11 @@ pub(super) fn suspended(state: &State, mutation: &Mutation) -> Vec<ObjectId> {
     }
 }
 
+/// The users whom a pending proposal or schedule would resume.
+pub fn pending_resumptions(org: &OrgState) -> Vec<ObjectId> {
+    super::Pending::all(org).flat_map(|work| resumed_users(&work.mutation())).collect()
+}
+
 /// The users whom a deferred mutation would resume.
 pub(super) fn resumed_users(mutation: &Mutation) -> Vec<ObjectId> {
     match mutation {

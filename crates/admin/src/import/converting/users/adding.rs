@@ -1,5 +1,7 @@
 //! A plain import, which adds the jobs in a file and ends none.
 
+use std::collections::BTreeSet;
+
 use bailiwick_policy::command::{Field, PutMode};
 use bailiwick_policy::model::memberships::PlacedMembership;
 use bailiwick_policy::model::temporary_places::has_time_left;
@@ -12,7 +14,7 @@ use super::{Findings, batching};
 use crate::import::converting::notes::UserNote;
 use crate::import::converting::rows::users::{JobRow, UserImport};
 use crate::import::error::{RowError, RowErrorCode};
-use crate::import::recognising::columns::{GROUPS, PLACES};
+use crate::import::recognising::columns::{END_DATE, GROUPS, PLACES};
 
 /// Sets the places and the memberships that each person gains.
 pub(super) fn compare(
@@ -53,6 +55,9 @@ fn compare_person(
     batching::check_deferrable(person, user, findings);
 
     let had = before.unexpired(user.map_or(&[], |user| &user.more().places), reader.now);
+    if user.is_some_and(|user| user.active) && person.status_change.is_none() {
+        check_past_leaver(&rows, &had, findings);
+    }
     let mut gained = after.unexpired(&own, reader.now).into_iter().filter(|it| !had.contains(it));
     if let Some(spread) = gained.find(|it| is_spread(it, &rows, user, reader)) {
         report_spread(&spread, person, reader, findings);
@@ -68,6 +73,32 @@ fn compare_person(
     {
         findings.note(UserNote::OtherJobsKept, person);
     }
+}
+
+/// Refuses a person whose rows have all ended, but who still has one of those jobs. They may have
+/// left, or the file may be older than their present contract.
+fn check_past_leaver(
+    rows: &[Listed],
+    had: &BTreeSet<PlacedMembership>,
+    findings: &mut Findings<'_>,
+) {
+    if rows.iter().any(|row| row.is_live) {
+        return;
+    }
+    let is_held = |row: &&Listed| {
+        had.iter().any(|it| {
+            (row.groups.is_empty() || row.groups.contains(&it.group))
+                && (row.places.is_empty() || row.places.contains(&it.place))
+        })
+    };
+    let Some(row) = rows.iter().find(is_held) else { return };
+
+    let message = format!(
+        "the job has ended, but the user still has it: if they have left, give them an inactive \
+         status or add {}; otherwise, correct or delete the row",
+        findings.layout.syntax.switch("sync")
+    );
+    findings.errors.push(RowError::new(row.line, END_DATE, RowErrorCode::InvalidValue, message));
 }
 
 /// The places that become the person's own. A job adds none to an existing user, whose other groups

@@ -25,6 +25,8 @@ pub(super) struct Existing {
     pub by_external_id: HashMap<ExternalId, UserId>,
     pub links: HashMap<UserId, Link>,
     pub service_accounts: HashSet<UserId>,
+    /// The suspended users whom a pending proposal or schedule would resume.
+    pub returning: HashSet<UserId>,
     pub group_links: HashMap<UserGroupId, Link>,
     pub group_sets: HashMap<UserGroupId, Vec<SetGrant>>,
     attachments: HashMap<UserId, Vec<(AttachmentKind, Object)>>,
@@ -37,6 +39,14 @@ impl Existing {
             let Item::User { user } = item else { continue };
             all.by_email.extend(user.more().email.as_deref().map(|it| (fold(it), user.id.clone())));
             all.users.insert(user.id.clone(), user);
+        }
+
+        if all.users.values().any(|user| !user.active) && reader.is_owner().await? {
+            for target in reader.resumptions(org).await? {
+                if let ObjectId::User(_, user) = target {
+                    all.returning.insert(user);
+                }
+            }
         }
 
         for attachment in reader.attachments(org).await? {

@@ -9,7 +9,7 @@ use bailiwick_policy::place::Place;
 use bailiwick_policy::report::list::{Item, List};
 use bailiwick_policy::selector::Selector;
 
-use super::Existing;
+use super::{Existing, JobReader};
 use crate::backend::Reader;
 use crate::import::converting::notes::{Notes, UserNote, list_users};
 use crate::import::converting::rows::users::UserImport;
@@ -44,20 +44,23 @@ impl Leavers {
         leavers
     }
 
-    /// Adds the unlisted staff whose own places are all among the selected stores.
+    /// Adds the unlisted staff whose own places have only selected stores. `org` never counts,
+    /// because it is the place of head office too.
     pub(super) async fn add_missing(
         &mut self,
         reader: &impl Reader,
         org: &OrgCode,
         selector: &str,
         people: &[UserImport],
-        existing: &Existing,
+        jobs: &JobReader<'_>,
         notes: &mut Notes,
     ) -> Result<(), ImportError> {
-        let stores = selected_stores(reader, org, selector).await?;
+        let existing = jobs.existing;
+        let mut places = selected_stores(reader, org, selector).await?;
+        places.extend(jobs.stores.areas_filled_by(&places));
         let listed: HashSet<&UserId> = people.iter().map(|person| &person.row.id).collect();
 
-        let selected = existing.users.values().filter(|user| is_in_scope(user, &stores, existing));
+        let selected = existing.users.values().filter(|user| is_in_scope(user, &places, existing));
         let mut missing: Vec<UserId> = selected.map(|user| user.id.clone()).collect();
         self.in_scope = missing.len() as u64;
         missing.retain(|id| !listed.contains(id));
@@ -97,14 +100,14 @@ impl Leavers {
     }
 }
 
-/// Whether a sync of these stores is expected to list a user.
-fn is_in_scope(user: &User, stores: &HashSet<Place>, existing: &Existing) -> bool {
+/// Whether a sync of these places is expected to list a user.
+fn is_in_scope(user: &User, selected: &HashSet<Place>, existing: &Existing) -> bool {
     let places = existing.permanent_places(user);
-    user.active
+    (user.active || existing.returning.contains(&user.id))
         && user.user_type != UserType::Owner
         && !existing.service_accounts.contains(&user.id)
         && !places.is_empty()
-        && places.iter().all(|place| stores.contains(place))
+        && places.iter().all(|place| selected.contains(place))
 }
 
 async fn selected_stores(

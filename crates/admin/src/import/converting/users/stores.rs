@@ -1,6 +1,6 @@
 //! Finds the stores that rows name by a bare code or by their name, and the places above them.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 
 use bailiwick_policy::ids::StoreCode;
@@ -54,6 +54,19 @@ impl Stores {
         outer.contains(place)
             || outer.contains(&Place::Org)
             || parents.any(|it| self.cover(outer, it))
+    }
+
+    /// The zones and concepts that have stores, and none but these.
+    pub fn areas_filled_by(&self, selected: &HashSet<Place>) -> Vec<Place> {
+        let stores = Vec::from_iter(self.all.iter().map(|it| Place::Store(it.code.clone())));
+        let is_filled = |area: &&Place| {
+            let area = std::slice::from_ref(*area);
+            let mut inside = stores.iter().filter(|store| self.cover(area, store)).peekable();
+            inside.peek().is_some() && inside.all(|store| selected.contains(store))
+        };
+
+        let areas = self.parents.keys().filter(|place| !matches!(place, Place::Store(_)));
+        areas.filter(is_filled).cloned().collect()
     }
 
     pub fn time_zones(&self, places: &[Place]) -> StoreZones {

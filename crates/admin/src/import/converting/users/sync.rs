@@ -6,9 +6,10 @@ mod loans;
 mod periods;
 
 use std::collections::HashSet;
+use std::sync::Arc;
 
 use bailiwick_policy::command::Field;
-use bailiwick_policy::ids::{OrgCode, UserGroupId};
+use bailiwick_policy::ids::{OrgCode, UserGroupId, UserId};
 use bailiwick_policy::model::temporary_places::has_time_left;
 use bailiwick_policy::object::{User, UserType};
 use bailiwick_policy::place::Place;
@@ -73,6 +74,36 @@ pub(super) fn dismiss_past_leavers(people: &mut [UserImport], reader: &mut JobRe
     }
 }
 
+/// Keeps an owner who has left from being suspended if they run the sync, or are the last one. The
+/// policy would refuse that, and with it the suspensions of all other leavers.
+pub(super) fn spare_owner(
+    people: &mut [UserImport],
+    caller: Option<UserId>,
+    existing: &Existing,
+    findings: &mut Findings<'_>,
+) {
+    let is_owner = |user: &&Arc<User>| user.active && user.user_type == UserType::Owner;
+    let owners = existing.users.values().filter(is_owner).count();
+
+    let mut leaving = Vec::from_iter(people.iter_mut().filter(|person| {
+        person.status == Some(Status::Suspended)
+            && existing.users.get(&person.row.id).as_ref().is_some_and(is_owner)
+            && !existing.service_accounts.contains(&person.row.id)
+    }));
+    let is_none_left = leaving.len() == owners;
+    let spared = leaving
+        .iter_mut()
+        .find(|person| caller.as_ref().map_or(is_none_left, |caller| *caller == person.row.id));
+    let Some(owner) = spared else { return };
+
+    owner.status = Some(Status::Active);
+    let id = &owner.row.id;
+    findings.notes.warnings.push(format!(
+        "owner `{id}` has left, but stays active, because they run this sync or are the last owner: \
+         have another owner run `bailiwick user suspend {id}`"
+    ));
+}
+
 /// Leaves out service accounts, and owners unless they have left. Keeps the types of existing users.
 pub(super) fn skip_exempt_users(
     people: &mut Vec<UserImport>,
@@ -118,7 +149,7 @@ pub(super) async fn compare(
 
     let mut leavers = Leavers::among(people, jobs.existing);
     if let Some(selector) = &options.suspend_missing {
-        leavers.add_missing(reader, org, selector, people, jobs.existing, findings.notes).await?;
+        leavers.add_missing(reader, org, selector, people, jobs, findings.notes).await?;
     }
 
     if !stores_marks {
