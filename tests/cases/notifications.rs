@@ -151,7 +151,7 @@ async fn each_matter_is_mailed_once_to_those_who_can_act_on_it() {
         &["cleo", "max"],
         "asks for approval to take Care",
     );
-    let fail = "bailiwick --token-file max --when 2d user remove kit; acme credential revoke max-1";
+    let fail = "bailiwick --token-file max --when 2d user sets set kit Care --place store:s1 --until 1h; acme credential revoke max-1";
     assert_notified(
         &office.notify_after(fail),
         &["ada", "cleo", "max"],

@@ -395,7 +395,7 @@ pub(crate) fn run(draft: &mut Draft<'_>, code: &OrgCode, id: ScheduleId) -> Resu
     Ok(())
 }
 
-/// Records why a schedule could not run.
+/// Records why a schedule could not run. A user whom it was to remove is suspended instead.
 pub(crate) fn fail(
     draft: &mut Draft<'_>,
     code: &OrgCode,
@@ -403,7 +403,16 @@ pub(crate) fn fail(
     failure: &Failure,
 ) -> Result<(), Rejection> {
     let schedule = find_pending(org_of(draft.state, code)?, id)?;
-    let message = failure.message.chars().take(TEXT_CHARS_MAX).collect::<String>().into();
+
+    let mut message = failure.message.to_string();
+    if let Some(suspension) = deferred::as_suspension(schedule)
+        && let Ok(plan) = Pending::Schedule(code, &suspension).plan(draft.state, draft.now())
+    {
+        draft.take(plan);
+        message.insert_str(0, "the user was suspended instead of removed: ");
+    }
+
+    let message = message.chars().take(TEXT_CHARS_MAX).collect::<String>().into();
     put_failed(draft, code, schedule, Failure { code: failure.code.clone(), message });
     Ok(())
 }

@@ -189,6 +189,17 @@ fn a_leavers_revocations_are_named_and_stay_theirs() {
 }
 
 #[test]
+fn a_scheduled_removal_becomes_a_suspension_if_its_author_is_distrusted() {
+    let mut world = two_owners();
+    let id = schedule(&mut world, "acme-nor", remove(user_id("sam")));
+    world.ok(revoke("acme-nor"));
+    assert!(world.acme_state().users["sam"].active);
+
+    run(&mut world, id);
+    assert!(!world.acme_state().users["sam"].active);
+}
+
+#[test]
 fn a_dismissal_voids_a_planned_return_from_leave() {
     let sam = || user_id("sam");
     let mut planned = two_owners();

@@ -45,11 +45,18 @@ pub(super) fn open(state: &State, viewer: &Viewer, names: &Names<'_>) -> Listed<
 pub(super) fn describe_entry(row: &AuditRow, names: &Names<'_>) -> Option<String> {
     let mut records = row.changes.iter().filter_map(|it| it.after.as_ref()?.record());
     let schedule = records.find_map(Record::as_schedule)?;
-    // A suspension or a revocation fails schedules too.
-    if schedule.status == ScheduleStatus::Failed && row.kind() != Some(EntryKind::ScheduleFail) {
+    let id = schedule.id;
+
+    // A suspension or a revocation fails and rewrites schedules too.
+    let is_side_effect = match schedule.status {
+        ScheduleStatus::Pending => id.0 != row.revision.0,
+        ScheduleStatus::Failed => row.kind() != Some(EntryKind::ScheduleFail),
+        ScheduleStatus::Done | ScheduleStatus::Cancelled => false,
+    };
+    if is_side_effect {
         return None;
     }
-    let id = schedule.id;
+
     let change = names.describe(&schedule.command);
     Some(match schedule.status {
         ScheduleStatus::Pending => {

@@ -34,7 +34,8 @@ use bailiwick_model::state::{OrgState, State};
 use super::{proposals, requests, schedules};
 use crate::{Origin, Plan, plan_with_origin};
 pub use forecast::{Forecast, forecast};
-pub(crate) use revocations::only_revokes;
+use revocations::Survivors;
+pub(crate) use revocations::{as_suspension, only_revokes};
 pub use targets::targets;
 pub(crate) use voiding::{fail_distrusted, fail_resumptions, may_void, warn_of_voided};
 
@@ -146,9 +147,18 @@ impl<'a> Pending<'a> {
                 let submission = submit(proposal.id, &proposal.reason);
                 plan_with_origin(state, submission, now, Origin::Pending(proposal))
             }
-            Self::Schedule(_, schedule) => {
+            Self::Schedule(org, schedule) => {
                 let submission = submit(RequestId::default(), &schedule.reason);
-                let plan = schedules::outcome(state, submission, now.max(schedule.due), intent)?;
+                let due = now.max(schedule.due);
+                if only_revokes(mutation) {
+                    let rest = state.orgs.get(org).zip(intent);
+                    let rest = rest
+                        .and_then(|(org, intent)| Survivors { state, org, intent }.of(mutation));
+                    let submission = submission.nested(rest.as_ref().unwrap_or(mutation));
+                    return schedules::outcome(state, submission, due, intent);
+                }
+
+                let plan = schedules::outcome(state, submission, due, intent)?;
                 // The organisation may have begun to require approval since.
                 if !schedule.approved {
                     proposals::check_approval_not_required(state, submission)?;

@@ -1,13 +1,18 @@
 //! Classifies the deferred commands that take access away, and those that would give it back.
 
 use std::borrow::Cow;
+use std::sync::Arc;
 
 use bailiwick_model::access_rule::RuleCommand;
-use bailiwick_model::command::{Command, Verb};
+use bailiwick_model::command::{Assign, Command, Reference, Verb};
 use bailiwick_model::ids::ObjectId;
+use bailiwick_model::intent::{BundleKind, Intent};
 use bailiwick_model::mutation::Mutation;
 use bailiwick_model::object::{Delta, Object};
-use bailiwick_model::state::State;
+use bailiwick_model::schedule::Schedule;
+use bailiwick_model::state::{OrgState, State};
+
+use super::references;
 
 /// Whether a mutation can only take access away, and can be undone. Removing an object does not
 /// count: that is permanent for a user, and can widen access for an endpoint or a place. Nor does
@@ -31,6 +36,99 @@ pub(crate) fn only_revokes(mutation: &Mutation) -> bool {
         Mutation::Rule { request, .. } => matches!(request, RuleCommand::Remove),
         _other => false,
     }
+}
+
+/// If a schedule removes a user, the same schedule with their suspension instead. That ends the
+/// same access, and can be undone.
+pub(crate) fn as_suspension(schedule: &Schedule) -> Option<Schedule> {
+    let Command::Remove { target: target @ ObjectId::User(..), .. } = &*schedule.command else {
+        return None;
+    };
+    let command = Arc::new(Command::Suspend { target: target.clone() });
+    Some(Schedule { command, ..schedule.clone() })
+}
+
+/// Drops from a revocation what has been removed since it was scheduled, so that the rest runs.
+pub(super) struct Survivors<'a> {
+    pub(super) state: &'a State,
+    pub(super) org: &'a OrgState,
+    pub(super) intent: &'a Intent,
+}
+
+impl Survivors<'_> {
+    /// `None` if nothing is left to revoke.
+    pub(super) fn of(&self, revocation: &Mutation) -> Option<Mutation> {
+        let mut rest = revocation.clone();
+        let is_any_left = match &mut rest {
+            Mutation::Compound { parts, .. } => {
+                *parts = parts.iter().filter_map(|part| self.of(part)).collect();
+                !parts.is_empty()
+            }
+            Mutation::Basic(command) => self.reduce(command),
+            Mutation::SetUsersActive { users, .. } => {
+                keep(users, |user| self.org.users.contains_key(user))
+            }
+            Mutation::PlaceMembers { request, .. } => {
+                self.exists(BundleKind::UserGroup, &request.group)
+                    && keep(&mut request.users, |user| self.org.users.contains_key(user))
+            }
+            Mutation::MayAssign { request, .. } => {
+                self.exists(BundleKind::UserGroup, &request.group)
+                    && keep(&mut request.targets, |it| self.exists(BundleKind::UserGroup, it))
+            }
+            Mutation::Rule { id, .. } => self.org.rules.get(id.as_str()).is_some(),
+            _other => true,
+        };
+        is_any_left.then_some(rest)
+    }
+
+    /// Returns whether anything is left of the command.
+    fn reduce(&self, command: &mut Command) -> bool {
+        let org = self.org;
+        match command {
+            Command::Suspend { target } => self.state.get(target).is_some(),
+            Command::SetStoresActive { stores, .. } => {
+                keep(stores, |store| org.stores.contains_key(store))
+            }
+            Command::AssignMembers { group, users, .. } => {
+                self.exists(BundleKind::UserGroup, group)
+                    && keep(users, |user| org.users.contains_key(user))
+            }
+            Command::AssignSets { user, sets, .. } => {
+                org.users.contains_key(&*user) && self.reduce_all(BundleKind::PermissionSet, sets)
+            }
+            Command::AssignUserRoles { user, roles, .. } => {
+                org.users.contains_key(&*user) && self.reduce_all(BundleKind::Role, roles)
+            }
+            Command::AssignRoles { application, roles, .. } => {
+                org.applications.contains_key(&*application)
+                    && self.reduce_all(BundleKind::Role, roles)
+            }
+            _other => true,
+        }
+    }
+
+    /// A removal without places applies everywhere, so one that loses its last place is dropped.
+    fn reduce_all(&self, kind: BundleKind, all: &mut Vec<Assign>) -> bool {
+        all.retain_mut(|Assign { bundle, places, .. }| {
+            self.exists(kind, bundle)
+                && (places.is_empty() || keep(places, |place| place.is_known(self.org)))
+        });
+        !all.is_empty()
+    }
+
+    /// A bundle that was only renamed still exists, and must not be skipped silently.
+    fn exists(&self, kind: BundleKind, Reference(text): &Reference) -> bool {
+        let mut resolved = self.intent.references.iter();
+        let id = resolved.find(|it| it.kind == kind && it.text == *text).map_or(text, |it| &it.id);
+        references::find(self.state, self.org, kind, id).is_some()
+    }
+}
+
+/// Keeps the items that exist, and returns whether there are any.
+fn keep<T>(items: &mut Vec<T>, exists: impl Fn(&T) -> bool) -> bool {
+    items.retain(exists);
+    !items.is_empty()
 }
 
 /// The users whom a mutation suspends when it takes effect, even if they are suspended already.

@@ -7,7 +7,7 @@ use bailiwick_decide::authority::visibility::{Viewer, visible};
 use bailiwick_model::command::{Actor, Command};
 use bailiwick_model::ids::{CredentialId, ObjectId, OrgCode, Tick};
 use bailiwick_model::mutation::{Mutation, Submission};
-use bailiwick_model::object::{Delta, Object};
+use bailiwick_model::object::{Delta, Object, Record, RecordValue};
 use bailiwick_model::outcome::RejectionCode;
 use bailiwick_model::schedule::Failure;
 use bailiwick_model::state::{OrgState, State};
@@ -41,9 +41,18 @@ pub(crate) fn fail_distrusted(draft: &mut Draft<'_>, submission: Submission<'_>)
     let Some(org) = distrusted.iter().find_map(|it| state.orgs.get(it.kind.org()?)) else { return };
     let distrusted: BTreeSet<&CredentialId> = distrusted.iter().map(|it| &it.id).collect();
 
-    let (kept, voided): (Vec<_>, Vec<_>) = still_pending(draft, org)
-        .filter(|work| work.credentials(state).any(|id| distrusted.contains(id)))
-        .partition(|work| work.is_unconditional());
+    let mut kept = Vec::new();
+    let mut voided = Vec::new();
+    for work in still_pending(draft, org) {
+        if !work.credentials(state).any(|id| distrusted.contains(id)) {
+            continue;
+        }
+        if work.is_unconditional() || suspend_instead_of_removing(draft, work) {
+            kept.push(work.id());
+        } else {
+            voided.push(work);
+        }
+    }
 
     let failure = Failure {
         code: RejectionCode::CredentialRefused.as_str().into(),
@@ -54,12 +63,22 @@ pub(crate) fn fail_distrusted(draft: &mut Draft<'_>, submission: Submission<'_>)
     void(draft, submission.actor, &voided, &failure, what);
 
     if !kept.is_empty() {
-        let kept = describe(state, submission.actor, kept.iter().map(|work| work.id()));
         draft.warn(format!(
-            "these schedules of the user or credential only take access away, so they still run \
-             unless they are cancelled: {kept}"
+            "the schedules of the user or credential that take access away, with a suspension in \
+             place of a user's removal, still run unless they are cancelled: {}",
+            describe(state, submission.actor, kept)
         ));
     }
+}
+
+/// Turns the scheduled removal of a user into their suspension. Returns whether the work was one.
+fn suspend_instead_of_removing(draft: &mut Draft<'_>, work: Pending<'_>) -> bool {
+    let Pending::Schedule(org, schedule) = work else { return false };
+    let Some(suspension) = revocations::as_suspension(schedule) else { return false };
+
+    let value = RecordValue::Schedule(suspension);
+    draft.put(Record { org: org.clone(), value, meta: draft.new_meta() }.into());
+    true
 }
 
 /// Fails the work that would resume a user whom the draft suspends. A return from leave that was

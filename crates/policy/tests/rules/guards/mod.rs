@@ -129,6 +129,7 @@ fn world() -> World {
     ] {
         world.ok(command);
     }
+    work::forget_issuers(&mut world);
     world.ok_as(by("sid"), bind("gateway"));
     add_cashiers(&mut world);
     world

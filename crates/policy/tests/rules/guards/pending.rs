@@ -180,8 +180,18 @@ impl Ledger {
             user.is_some_and(|user| user.is_none_or(|user| !user.active))
                 || *step.mutation == Mutation::Basic(revoke(credential.as_str()))
         };
-        for work in self.0.values_mut() {
+        for (id, work) in &mut self.0 {
             work.is_distrusted |= work.credentials.iter().any(is_distrusted);
+
+            // A distrusted schedule may suspend the user whom it was to remove.
+            if work.is_distrusted
+                && !matches!(id, ObjectId::Proposal(..))
+                && let Mutation::Schedule { scheduled, .. } = work.mutation.without_proposal()
+                && let Some(Command::Remove { target: user @ ObjectId::User(..), .. }) =
+                    scheduled.mutation.command()
+            {
+                work.mutation = Mutation::Basic(suspend(user.clone()));
+            }
         }
     }
 }
@@ -225,6 +235,9 @@ fn judge_revocation(step: &Step<'_>) -> Verdict {
 fn outcome_of(world: &World, now: u64, work: &ObjectId) -> Verdict {
     let mut world = world.clone();
     world.now = now;
+
+    // Work is not void just because these approvers have created the key of its proposer.
+    work::forget_issuers(&mut world);
     work::settle(&world, work, &["operator-1", "sid"]).map(drop)
 }
 

@@ -27,6 +27,7 @@ const ABOUT_THE_REQUEST: &[&str] = &[
     "so it is removed too",
     "do not exist, so they are not removed",
     "another membership of the same group still covers",
+    "remove it there as well",
     "temporary places remain until",
     "is not shortened",
     "keeps its period",

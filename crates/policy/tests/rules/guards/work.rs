@@ -4,7 +4,7 @@ use bailiwick_fixtures::proposals::approve;
 use bailiwick_fixtures::schedules::run;
 use bailiwick_fixtures::world::*;
 use bailiwick_policy::ids::{ObjectId, Tick};
-use bailiwick_policy::object::{Delta, RecordId};
+use bailiwick_policy::object::{AttachmentKind, Delta, RecordId};
 use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::schedule::{ScheduleId, ScheduleStatus};
 use bailiwick_policy::state::State;
@@ -38,6 +38,14 @@ pub fn created(after: &State, changes: &[Delta]) -> Option<ObjectId> {
 
 pub fn is_request(state: &State, work: &ObjectId) -> bool {
     state.orgs["acme"].attachments.intent(work).is_some_and(|intent| intent.is_request)
+}
+
+/// Forgets who created each credential, so that an operator does not count as its holder.
+pub fn forget_issuers(world: &mut World) {
+    for credential in world.state.credentials.clone().keys() {
+        let credential = ObjectId::Credential(credential.clone());
+        world.state.remove(&AttachmentKind::Author.id(&id("acme"), &credential));
+    }
 }
 
 /// The world after the leading schedules that `is_earlier` selects.

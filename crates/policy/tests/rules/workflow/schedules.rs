@@ -87,6 +87,49 @@ fn a_failure_is_open_until_it_is_cancelled() {
 }
 
 #[test]
+fn a_failed_removal_of_a_user_suspends_them_and_stays_open() {
+    let mut world = two_owners();
+    let id = schedule(&mut world, "acme-nor", remove(user_id("sam")));
+    world.ok(require_approval(true));
+    assert_eq!(rejection_of_run(&mut world, id), "approval_required");
+
+    let failure = Failure { code: "approval_required".into(), message: "no".into() };
+    world.ok_as(Actor::System, step(ScheduleCommand::Fail { id, failure }));
+    assert!(!world.acme_state().users["sam"].active);
+    assert_eq!(stored(&world, id).status, ScheduleStatus::Failed);
+}
+
+#[test]
+fn a_revocation_runs_although_approval_became_required() {
+    let mut world = two_owners();
+    let id = schedule(&mut world, "acme-ann", assign("sam", Verb::Remove, &[("Desk", &[])]));
+    world.ok(require_approval(true));
+
+    run(&mut world, id);
+    assert!(world.acme_state().users["sam"].more().sets.is_empty());
+}
+
+#[test]
+fn a_revocation_skips_what_was_removed_while_it_waited() {
+    use bailiwick_fixtures::chain::staff;
+    let leave = staff("nobody", Verb::Remove, &["sam", "sid"]);
+    let at_store = assign("sam", Verb::Remove, &[("Desk", &["store:south-1"])]);
+    let several = compound(vec![suspend(user_id("sid")), at_store, leave.clone()], Vec::new());
+
+    for revocation in [leave, several] {
+        let mut world = two_owners();
+        world.ok(staff("nobody", Verb::Add, &["sam", "sid"]));
+        let id = schedule(&mut world, "acme-ann", revocation);
+        world.ok(remove(user_id("sid")));
+        world.ok(forced(store_id("south-1")));
+
+        assert!(run(&mut world, id).row.is_some());
+        let sam = world.acme_state().users["sam"].more();
+        assert_eq!((sam.groups.len(), sam.sets.len()), (0, 1));
+    }
+}
+
+#[test]
 fn scheduling_is_refused_like_the_change_itself() {
     let mut world = two_owners();
     for (actor, command) in [
