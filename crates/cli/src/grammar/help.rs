@@ -62,7 +62,7 @@ const IMMEDIATE: &str = "audit/retention cluster credential/create/audit \
 const UNSCHEDULABLE: &str = "access-group/break-glass access-group/end-break-glass \
     application/rotate-key credential/create directory/create directory/rotate-key \
     follower/create follower/enrol follower/rotate-key review schedule/cancel undo user/erase \
-    user/invite";
+    user/invite user/readmit";
 
 const ALL_FLAGS: &[&str] = &["dry_run", "propose", "propose_for", "when"];
 const DEFERRING_FLAGS: &[&str] = &["propose", "propose_for", "when"];

@@ -22,7 +22,7 @@ use bailiwick_model::review::{
     Decision, Review, ReviewCommand, ReviewScope, ReviewStatus, ReviewedRight, ReviewedUser,
     RightKey, RightKind, SeenRight, Verdict,
 };
-use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::state::{OrgState, Person, State};
 
 use crate::draft::Draft;
 use crate::staff::placed_memberships;
@@ -54,7 +54,7 @@ pub(crate) fn plan(
         ReviewCommand::Decide { id, verdict, rights, comment } => {
             // An approval is also planned as the approver, who is not the reviewer.
             if !matches!(origin, Origin::Pending(_)) {
-                request.check_reviewer(rights)?;
+                request.check_reviewer(*verdict, rights)?;
             }
             request.decide(draft, id, *verdict, rights, comment.as_ref())
         }
@@ -133,7 +133,7 @@ impl<'a> Request<'a> {
     }
 
     /// A decision needs a person, and one other than the holder of the right.
-    fn check_reviewer(&self, rights: &[SeenRight]) -> Result<(), Rejection> {
+    fn check_reviewer(&self, verdict: Verdict, rights: &[SeenRight]) -> Result<(), Rejection> {
         let Some(own) = self.viewer.user() else { return Ok(()) };
         if self.org.attachments.is_service_account(&self.org.org.org, own) {
             let message = format!(
@@ -144,6 +144,15 @@ impl<'a> Request<'a> {
         if rights.iter().any(|right| right.user == *own) {
             let message = "you cannot review your own rights: ask another owner or a platform \
                            operator";
+            return Err(Rejection::new(RejectionCode::SelfReview, message));
+        }
+
+        let credential = self.state.credentials.get(&self.viewer.credential);
+        let holders = credential.map(|it| self.state.possible_holders(it)).unwrap_or_default();
+        let is_holder = |right: &SeenRight| holders.contains(&Person::User(right.user.as_str()));
+        if verdict == Verdict::Confirmed && rights.iter().any(is_holder) {
+            let message = "you cannot confirm the rights of a user who created your credential, \
+                           because they could be using it: ask another owner or a platform operator";
             return Err(Rejection::new(RejectionCode::SelfReview, message));
         }
         Ok(())

@@ -288,7 +288,8 @@ fn attachments_are_removed_with_their_target_and_restored_with_it() {
     world.ok(identify(user_id("sam"), "x"));
     world.ok_as(by("acme-adm"), forced(user_id("sam")));
     assert_eq!(values(&world.state), []);
-    world.ok(identify(user_id("sid"), "x"));
+    assert_eq!(world.acme_state().attachments.user_with_external_id("x"), None);
+    world.ok(identify(user_id("sid"), "y"));
 
     let own_scope = generated(&id("wish"), ScopeLevel::Read).unwrap();
     world.ok(set(wish(), table(vec![row("peek", None, &[own_scope.as_str()])])));

@@ -14,7 +14,7 @@ use bailiwick_model::limits::{
     REVIEW_RIGHTS_MAX, REVIEW_USERS_MAX, REVIEWS_OPEN_MAX, REVIEWS_OPEN_OF_ONE_MAX,
 };
 use bailiwick_model::mutation::Mutation;
-use bailiwick_model::object::{AttachmentEdit, AttachmentValue, UserType};
+use bailiwick_model::object::{AttachmentEdit, AttachmentValue, CredentialKind, UserType};
 use bailiwick_model::outcome::AuditRow;
 use bailiwick_model::review::{LastUse, Note, ReviewCommand, SeenRight, Verdict};
 use bailiwick_report::overview::summarize_change;
@@ -173,6 +173,9 @@ fn um_34_managers_review_their_people_and_owners_the_rest() {
     }
     let (of_sam, of_ann) = (confirm(&world, DESK_OF_SAM), confirm(&world, "ann/user-type:owner"));
     done(&mut world, "nor", of_sam);
+    let kind = CredentialKind::User { org: id("acme"), user: id("bob") };
+    done(&mut world, "ann", credential("acme-by-ann", kind, 99));
+    assert_eq!(refused(&mut world, "by-ann", of_ann.clone()), "self_review");
     let mark =
         AttachmentEdit::Set { target: user_id("bob"), value: AttachmentValue::ServiceAccount };
     world.ok(compound(Vec::new(), vec![mark]));

@@ -63,7 +63,7 @@ fn um_28_an_admins_import_skips_removed_users_too() {
 #[test]
 fn um_28_a_row_cannot_give_a_removed_users_address_to_another() {
     let text = "id,email\nkim,kit@acme.example\n";
-    refused(&without_kit_and_sam(), "users", text, &["bailiwick user readmit kit@acme.example"]);
+    refused(&without_kit_and_sam(), "users", text, &["pass `kit@acme.example` to", "user readmit"]);
 }
 
 #[test]

@@ -80,7 +80,7 @@ A@ACME.example,,,,Other,,Name,,zone:north,standard\n";
 }
 
 #[test]
-fn um_18_who_was_removed_comes_back_by_import_under_an_id_of_their_own() {
+fn um_18_who_was_readmitted_comes_back_by_import_under_an_id_of_their_own() {
     let fake = Fake::acme();
     let path = file(&fake, "email,firstName,accessibleEntities\nbob@acme.example,Bob,org\n");
     for id in ["bob-acme.example", "bob-acme.example-2", "bob-acme.example-3"] {
@@ -95,6 +95,7 @@ fn um_18_who_was_removed_comes_back_by_import_under_an_id_of_their_own() {
             Exit::Done,
             "{id}"
         );
+        assert_eq!(bailiwick(&fake, "--org acme user readmit bob@acme.example").exit, Exit::Done);
     }
     // An id with the next number that belongs to another person isn't used either.
     assert_eq!(

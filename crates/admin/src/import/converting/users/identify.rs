@@ -155,7 +155,7 @@ async fn drop_removed_users(
 
             let (column, identifier) = faulty_identifier(row, &fault.column);
             if existing.user(row).is_some() {
-                let message = format!("{}, with `{READMIT} {identifier}`", fault.cause);
+                let message = format!("{}: pass `{identifier}` to `{READMIT}`", fault.cause);
                 findings.reject(row.line, column, &fault.code, message);
             } else {
                 let listed = findings.notes.users.entry(UserNote::Removed).or_default();

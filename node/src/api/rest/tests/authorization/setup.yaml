@@ -81,7 +81,6 @@
               - {id: gone, name: Gone, places: {to: [org]}}
               - {id: left, name: Left, places: {to: [org]}}
         - suspend: {target: {user: [acme, gone]}}
-        - remove: {target: {user: [acme, left]}}
         - create_set:
             org: acme
             name: Administration
@@ -113,6 +112,7 @@
         - assign_user_roles: {org: acme, user: olga, verb: add, roles: [{bundle: media}]}
       attachments:
         - set: {target: {user: [acme, ci]}, value: service_account}
+- change: {remove: {target: {user: [acme, left]}}}
 - change:
     assign_group_sets:
       {group: staff, verb: add, sets: [{bundle: membercare-explore, places: ["store:s1"]}]}

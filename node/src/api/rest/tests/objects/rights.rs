@@ -1,5 +1,6 @@
 //! A request needs the rights that the same change needs in the CLI.
 
+use bailiwick_policy::object::CredentialKind;
 use serde_json::json;
 
 use super::Node;
@@ -9,7 +10,9 @@ async fn a_service_account_can_propose_but_not_approve() {
     let node = Node::new().await;
     let owner = |id, is_service| json!({"id": id, "name": id, "type": "owner", "service_account": is_service});
     let robot = node.key_of_new_user(owner("ci", true)).await;
-    node.key_of_new_user(owner("bea", false)).await;
+    node.create("users", owner("bea", false)).await;
+    let bea = CredentialKind::User { org: "acme".parse().unwrap(), user: "bea".parse().unwrap() };
+    let bea = node.fixture.credential("bea", bea).await;
     node.send("PATCH settings", json!({"approval": "required"})).await.expect(200);
     let as_robot = |line: &str| node.request(line).key(Some(&robot));
 
@@ -18,7 +21,9 @@ async fn a_service_account_can_propose_but_not_approve() {
     let proposed = as_robot("POST applications?propose=true").json(body).send().await.expect(202);
     let with_key = || node.request("GET users").key(proposed.json["secret"].as_str()).send();
     with_key().await.expect(401);
-    node.call(&format!("POST {}/approve", proposed.header("location"))).await.expect(200);
+    let approval = format!("POST {}/approve", proposed.header("location"));
+    node.call(&approval).await.problem(403, "approver_conflict");
+    node.request(&approval).key(Some(bea.token.reveal())).send().await.expect(200);
     assert_eq!(node.read("applications/erp").await["external_id"], "7");
     with_key().await.expect(403);
 
