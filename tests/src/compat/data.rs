@@ -288,7 +288,8 @@ pub async fn check_conversion(release: &Release, programs: &Programs) {
         ("--org haven rule edit till-refund --add-if 'context.mfa = true' --yes", 1),
         ("--org haven check dee refund/issue amount=30", 0),
         ("--org haven rule remove till-refund --yes", 0),
-        ("--org haven check dee refund/issue amount=30", 3),
+        // No rule is left, so the action is unknown.
+        ("--org haven check dee refund/issue amount=30", 1),
     ] {
         let result = shell.run(&format!("bailiwick {command}")).await;
         assert_eq!(result["exit"], exit, "{command}: {result}");

@@ -63,6 +63,7 @@ fn remedy(code: &str) -> Option<&'static str> {
         "set_unknown" => Some("see `bailiwick permission-set list`"),
         "user_group_unknown" => Some("see `bailiwick user-group list`"),
         "rule_unknown" => Some("see `bailiwick rule list`"),
+        "limit_unlinked" => Some("`bailiwick policy lint` prints the command that converts a copy"),
         "hours_unknown" => Some("see `bailiwick store hours list`"),
         "control_unknown" => Some("see `bailiwick access-control list`"),
         "scope_unknown" => Some("see `bailiwick access-control scope list`"),

@@ -63,14 +63,16 @@ pub fn check_followed(
     let mut missed = copies_of(org, old, now);
     missed.retain(|copy| !following.contains(copy) && !is_meant(&copy.id));
 
-    let Some(first) = missed.first() else { return Ok(()) };
+    if missed.is_empty() {
+        return Ok(());
+    }
+
     let names = missed.iter().take(EXAMPLES_MAX).map(|copy| format!("`{}`", copy.id)).join(", ");
     Err(format!(
         "rule `{}` has unlinked copies that the change would not reach, such as {names}: convert \
-         them with `{}`, or change them first; to leave them as they are, list them beside the \
-         rule in a policy file",
-        old.id,
-        conversion_command(first, old)
+         them to local limits, or change them first; to leave them as they are, list them beside \
+         the rule in a policy file",
+        old.id
     ))
 }
 

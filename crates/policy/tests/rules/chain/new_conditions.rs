@@ -28,7 +28,7 @@ fn amend(amendment: Amendment) -> Command {
 }
 
 fn read(world: &World, file: Json) -> Result<Document, BadDocument> {
-    Document::from_file(serde_json::from_value(file).unwrap(), world.acme_state(), false)
+    Document::from_file(serde_json::from_value(file).expect("a file"), world.acme_state(), false)
 }
 
 /// The chain with a rule that an earlier release has accepted.
@@ -37,7 +37,7 @@ fn with_stored_mistakes() -> World {
         "group": "cashiers", "allow": "refund/issue", "tests": [AT_MOST, BARE],
         "at": [], "except": [], "bounds": {},
     });
-    let terms = serde_json::from_value(terms).unwrap();
+    let terms = serde_json::from_value(terms).expect("terms");
 
     let mut world = chain();
     let rule = AccessRule { org: id("acme"), id: id("till"), terms, meta: Meta::default() };

@@ -137,7 +137,7 @@ fn largest_table(limit: usize) -> Json {
     for action in ["issue", "void"] {
         for row in 0..12 {
             let values = Vec::from_iter((row..row + 32).map(|value| format!("v{value}"))).join("|");
-            let mut tests = vec![format!("resource.amount >= {}", row - limit)];
+            let mut tests = vec![format!("resource.amount >= {}", 200 + row - limit)];
             tests.extend((1..8).map(|test| format!("resource.p{test} in {values}")));
             rows.push(json!({"action": action, "require": tests, "scopes": scopes}));
         }

@@ -24,6 +24,8 @@ const ABOUT_THE_REQUEST: &[&str] = &[
     "these rules apply only at",
     "the rules of user group",
     "the unlinked copies of rule",
+    "these unlinked copies become local limits",
+    "stay unlinked",
     "so it is removed too",
     "do not exist, so they are not removed",
     "another membership of the same group still covers",

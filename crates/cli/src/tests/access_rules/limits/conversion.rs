@@ -33,14 +33,12 @@ fn lint_prints_the_command_that_converts_a_copy() {
 }
 
 #[test]
-fn an_edit_that_would_miss_a_copy_names_the_command_that_converts_it() {
+fn an_edit_that_would_miss_a_copy_is_refused_until_it_is_converted() {
     let fake = with_lower_copy();
     let edit = "rule edit till --add-if 'context.mfa = true'";
+    assert_fails(&fake, edit, Exit::Failed, "`bailiwick policy lint`");
 
-    let refusal = run(&fake, edit).stderr;
-    let (_, command) = refusal.split_once("convert them with `bailiwick ").expect(&refusal);
-    done(&fake, command.split_once('`').unwrap().0);
-
+    limit(&fake, "store:york", "--up-to 20");
     done(&fake, edit);
     assert_eq!(run(&fake, "check kim refund/issue amount=1 --place york").exit, Exit::Denied);
 }
