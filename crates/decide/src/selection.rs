@@ -371,6 +371,14 @@ impl<'a> Selected<'a> {
         self.failure(decision).map(|failure| failure.to_string())
     }
 
+    /// Says which property the request lacks to select among the rows, if the nearest is one.
+    pub fn unselected_row(&self) -> Option<String> {
+        let facts = self.facts();
+        let origin = self.origin.filter(|it| facts.unmet_selector(*it).is_some())?;
+
+        Some(Failure::find(self.target.action()?.org, origin, facts)?.to_string())
+    }
+
     /// The resource for logs, without the values of properties. `None` for an endpoint or a module.
     pub fn label(&self, decision: Decision) -> Option<String> {
         match (&self.target.asks, self.request.ask) {

@@ -1,4 +1,4 @@
-//! Changes to endpoints and cells that would grant calls without saying so.
+//! Endpoints, cells and rows that would grant access without saying so.
 
 use crate::exit::Exit;
 use crate::testing::Fake;
@@ -34,6 +34,17 @@ fn ag_41_each_command_that_uncovers_a_broader_endpoint_names_the_flag_that_force
         done(&fake, &format!("{line} --force"));
         assert_eq!(run(&fake, "endpoint show GET /orders/export").exit, Exit::Failed, "{line}");
     }
+}
+
+#[test]
+fn a_request_that_selects_no_row_is_explained_by_its_property_rather_than_a_scope() {
+    let fake = Fake::acme();
+    done(&fake, "user create kit --place org --yes");
+    done(&fake, "access-control entity create sale");
+    let rows = "--row 'void[resource.paid=true]=sale.sale_manage' --row void=sale.sale_read";
+    done(&fake, &format!("access-control entity actions set sale {rows} --yes"));
+
+    assert_has(&run(&fake, "explain user:kit sale/void").stdout, "paid is missing");
 }
 
 #[test]

@@ -55,7 +55,7 @@ fn remedy(code: &str) -> Option<&'static str> {
         "store_unknown" => Some("search by code or name with `bailiwick store list TEXT`"),
         "till_unknown" => Some("see `bailiwick till list --store STORE`"),
         "resource_unknown" => Some("see `bailiwick endpoint resource list`"),
-        "endpoint_fallback" => Some("to force it, add --force"),
+        "endpoint_fallback" => Some("add --force to do so"),
         "user_unknown" => Some("search by ID or name with `bailiwick user list TEXT`"),
         "application_unknown" => Some("see `bailiwick application list`"),
         "directory_in_use" => Some("see `bailiwick directory unlink --help`"),

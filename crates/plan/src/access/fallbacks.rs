@@ -34,23 +34,39 @@ pub(crate) fn check(
     let Some(fallbacks) = org.and_then(|org| Fallbacks::new(before, after, org)) else {
         return Ok(());
     };
-    let describe = |endpoint: &Arc<Endpoint>, id: &EndpointId| {
-        let wider = fallbacks.find_wider(MatchedEndpoint::Own(endpoint), id)?;
-        Some(format!("{} {} would fall to {wider}", endpoint.method, endpoint.template))
-    };
 
+    let uncovered = lost.iter().filter_map(|&endpoint| {
+        let wider = fallbacks.wider(MatchedEndpoint::Own(endpoint), &endpoint.id);
+        Some(describe(endpoint, wider.first()?))
+    });
     let message = "another endpoint would get the calls of each of these, and permit some that are \
                    denied now: keep them while the API serves them, or force the change";
-    Rejection::new(RejectionCode::EndpointFallback, message)
-        .if_any(lost.iter().filter_map(|&endpoint| describe(endpoint, &endpoint.id)))?;
+    Rejection::new(RejectionCode::EndpointFallback, message).if_any(uncovered)?;
 
-    // Lists of endpoints often have a broken row beside the correct one, which then gets the calls.
-    let unprotected = broken.iter().filter_map(|&endpoint| {
-        describe(endpoint, &intended_id(endpoint).filter(|id| fallbacks.get(id).is_none())?)
-    });
+    let unprotected = broken
+        .iter()
+        .filter_map(|&endpoint| Some(describe(endpoint, wider_than_broken(&fallbacks, endpoint)?)));
     let message = "these path templates match nothing, so a broader endpoint would permit their \
                    calls: write `{name}` for one segment, or a final `{name+}` for several";
     Rejection::new(RejectionCode::EndpointInvalid, message).if_any(unprotected)
+}
+
+fn describe(endpoint: &Endpoint, fallback: &EndpointId) -> String {
+    format!("{} {} would fall to {fallback}", endpoint.method, endpoint.template)
+}
+
+/// A broader endpoint that permits more than a broken one. What that one should match is a guess,
+/// so the broader one must cover all of it.
+fn wider_than_broken<'a>(
+    fallbacks: &Fallbacks<'a>,
+    broken: &Arc<Endpoint>,
+) -> Option<&'a EndpointId> {
+    // Lists of endpoints often have a broken row beside the correct one, which then gets the calls.
+    let intended = intended_id(broken).filter(|id| fallbacks.get(id).is_none())?;
+    let (_, parts) = path::method_and_parts(intended.as_str());
+
+    let mut wider = fallbacks.wider(MatchedEndpoint::Own(broken), &intended).into_iter();
+    wider.find(|id| path::covers(&path::method_and_parts(id.as_str()).1, &parts))
 }
 
 /// The endpoint that matched calls before a change, and matches none after it.

@@ -341,7 +341,7 @@ fn um_4_what_was_closed_is_opened_again_by_those_who_hold_it() {
     ));
     let shut = ObjectId::Endpoint(id("acme"), id("POST /ccadmin/v1/exportProcess"));
     assert_eq!(no(&mut world, ADMIN, remove(shut.clone())), EXCEEDS);
-    world.ok(remove(shut));
+    world.ok(forced(shut));
 }
 
 #[test]

@@ -65,7 +65,7 @@ fn table() -> impl Strategy<Value = Json> {
         vec!["resource.amount > 50"],
         vec!["resource.amount != 50"],
     ]);
-    let hours = ["time in Mon 08:00-20:00", "time in Sun 22:00-12:00"];
+    let hours = ["time in Mon 08:00-20:00", "time in Sun 22:00-12:00 overnight"];
     let one = |tests: &[&'static str]| subsequence(tests.to_vec(), 0..=1);
     let tests = (amounts, one(&["creator = subject", "creator != subject"]), one(&hours))
         .prop_map(|(amounts, creator, hours)| [amounts, creator, hours]);

@@ -5,7 +5,7 @@ use bailiwick_decide::reason::DecisionReason;
 use bailiwick_decide::selection::{Asked, Selected};
 use bailiwick_model::alternatives::Origin;
 use bailiwick_model::report::explain::Explanation;
-use bailiwick_model::request::{Ask, Request, Verdict};
+use bailiwick_model::request::{Ask, Reason, Request, Verdict};
 use bailiwick_model::state::{OrgState, State};
 use itertools::Itertools;
 
@@ -33,6 +33,11 @@ pub fn explain_selected(state: &State, asked: &Asked<'_>, selected: &Selected<'_
     } else if reason == DecisionReason::ActionUnknown {
         explanation.sentence =
             format!("entity `{entity}` has no action `{action}` for this request");
+    } else if decision.reason == Reason::ScopeMissing
+        && let Some(failure) = selected.unselected_row()
+    {
+        // Which scope the subject lacks depends on the property.
+        explanation.sentence = failure;
     } else if decision.verdict() == Verdict::Permit {
         let org = state.orgs.get(selected.request.org);
         let met = org.zip(selected.origin).and_then(|(org, origin)| met_tests(org, origin));

@@ -473,6 +473,15 @@ fn rejection_lines(model: &Model, staged: &Staged, rejection: &RejectionBody) ->
         lines.push((format!("Press {key} to continue without the deleted stores."), theme.accent));
     }
 
+    if rejection.code == RejectionCode::EndpointFallback.as_str() {
+        let key = model.keymap.key(None, "command");
+        let advice = format!(
+            "To force it, press {key} and run `endpoint remove METHOD PATH --force`, or add --force \
+             to `undo`, `policy apply` or `import openapi`."
+        );
+        lines.push((advice, theme.accent));
+    }
+
     lines.push((format!("✗ rejected: {}", rejection.message), theme.bad));
     let (examples, more) = crate::cli::rejection::examples(rejection);
     lines.extend(examples.iter().map(|example| (format!("  {example}"), theme.text)));

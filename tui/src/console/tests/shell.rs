@@ -260,6 +260,18 @@ fn enter_on_a_row_in_a_records_tab_opens_what_it_refers_to() {
 }
 
 #[test]
+fn ag_41_deleting_an_endpoint_that_protects_calls_names_the_command_that_forces_it() {
+    let mut driver = Driver::settled();
+    for endpoint in ["GET /v2/parcels/{parcel} --open", "GET /v2/parcels/export"] {
+        driver.press("!").type_text(&format!("endpoint create {endpoint}")).press("enter");
+        apply(&mut driver);
+    }
+
+    driver.press(":lint /").type_text("parcels/export").press("enter enter d p").seconds(1);
+    assert_shows(&driver, &["To force it, press !", "would fall to"], &[]);
+}
+
+#[test]
 fn a_lint_finding_opens_an_endpoint_that_has_no_resource() {
     let mut driver = Driver::settled();
     driver.press("!").type_text("endpoint create GET /v2/parcels/{parcel}").press("enter");

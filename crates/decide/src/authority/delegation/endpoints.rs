@@ -75,9 +75,9 @@ impl<'a> Fallbacks<'a> {
         self.templates.get(id)
     }
 
-    /// Returns an endpoint that gets calls of the template `id`, and permits them to someone whom
+    /// Returns the endpoints that get calls of the template `id`, and permit them to someone whom
     /// `lost` denies.
-    pub fn find_wider(&self, lost: MatchedEndpoint<'_>, id: &EndpointId) -> Option<&'a EndpointId> {
+    pub fn wider(&self, lost: MatchedEndpoint<'_>, id: &EndpointId) -> Vec<&'a EndpointId> {
         let fallbacks = match self.get(id) {
             Some(replacement) => vec![Some(replacement)],
             None => self.templates.behind(id),
@@ -90,7 +90,7 @@ impl<'a> Fallbacks<'a> {
             (is_closed && !fallback.is_unmapped(self.check.after.org))
                 || self.check.compare(Some(lost), *fallback).is_some()
         };
-        fallbacks.into_iter().flatten().find(is_wider).map(|fallback| fallback.id())
+        fallbacks.into_iter().flatten().filter(is_wider).map(|fallback| fallback.id()).collect()
     }
 }
 

@@ -226,6 +226,7 @@ fn edit_row(model: &mut Model, right: &ActionRight) {
         "edit",
         right.entity.as_str(),
         &format!("--row={row}"),
+        "--drop-omitted",
     ];
     Form::command(title, note, &words, lines, build).open(model);
 }
