@@ -239,15 +239,18 @@ fn after_a_reboot_without_a_clock_only_what_does_not_depend_on_the_time_remains(
     let remains = |source: &Source| {
         let view = source.view();
         let org = view.state.orgs.values().next().unwrap();
-        let is_member = |id| !org.users.get(id).unwrap().more().groups.is_empty();
+        let is_member = |id: &str| {
+            let memberships = &org.users.get(id).unwrap().more().groups;
+            memberships.iter().any(|it| it.bounds.hold(view.state.clock))
+        };
         (["ended", "ending", "starting"].map(is_member), org.time_zone("dover").is_some())
     };
-    let everything = ([true; 3], true);
+    let by_the_clock = ([true, true, false], true);
     let timeless = ([false, true, false], false);
 
-    assert_eq!(remains(&start("a", false, None, &anchor)), everything);
-    assert_eq!(remains(&start("b", true, None, &anchor)), everything);
-    assert_eq!(remains(&start("b", false, Some(false), &anchor)), everything);
+    assert_eq!(remains(&start("a", false, None, &anchor)), by_the_clock);
+    assert_eq!(remains(&start("b", true, None, &anchor)), by_the_clock);
+    assert_eq!(remains(&start("b", false, Some(false), &anchor)), by_the_clock);
     let strict = start("b", false, Some(true), &anchor);
     assert_eq!(strict.usable().err(), Some(Unusable::ClockUntrusted));
 
@@ -261,7 +264,7 @@ fn after_a_reboot_without_a_clock_only_what_does_not_depend_on_the_time_remains(
 
     let confirmed = Anchor::new(Duration::ZERO, wall_clock(), Timestamp::now(), Some("b".into()));
     rebooted.publish(Ok(Held { copy: copy.clone(), anchor: confirmed }));
-    assert_eq!(remains(&rebooted), everything);
+    assert_eq!(remains(&rebooted), by_the_clock);
 }
 
 #[test]

@@ -128,7 +128,10 @@ test("a follower that refuses one check still gets the next, and so applies its 
   for (const refusal of [status(403), status(503)]) {
     const client = new Client([await mock(t, refusal, deny), await mock(t, permit)], { key });
 
-    assert.equal(await client.check("sam", "issue", resource, { consistency: "linearizable" }), true);
+    assert.equal(
+      await client.check("sam", "issue", resource, { consistency: "linearizable" }),
+      true,
+    );
     assert.equal(await client.check("kim", "issue", resource), false);
   }
 });

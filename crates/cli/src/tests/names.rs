@@ -109,6 +109,7 @@ const CHANGES: &[&str] = &[
     "zone create coast --name Coast --parent {zone}",
     "zone suspend {zone}",
     "till move north-7/t1 --to {other}",
+    "credential create enforcement-point gate-8 --place {other}",
     "follower create shop-8 --place {other}",
     "follower edit shop-7 --place {other}",
     "follower enrol shop --place {other} --out shops --upstream https://node.example --host shop.example",

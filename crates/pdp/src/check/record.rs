@@ -180,7 +180,7 @@ impl Pdp {
     }
 }
 
-/// Like [`hidden_reason`], and also hides an answer that rests only on places outside a limited
+/// Like [`hidden_reason`], and also hides a permit that holds only at places outside a limited
 /// key's. A request that names no place can get one, about someone who also works elsewhere.
 pub(crate) fn hidden_decision(
     viewer: &Viewer,
@@ -192,13 +192,7 @@ pub(crate) fn hidden_decision(
         return hidden;
     }
 
-    let decision = selected.decide(&view.index);
-    let places = match selected.origin.and_then(|origin| origin.rule()) {
-        Some(rule) if selected.reason(decision) == DecisionReason::ConditionFailed => {
-            rule.terms.at.clone()
-        }
-        _ => selected.places(&view.state, decision),
-    };
+    let places = selected.places(&view.state, selected.decide(&view.index));
     let is_elsewhere = !places.is_empty() && viewer.narrow(&view.state, places).is_empty();
     is_elsewhere.then_some(Reason::OutOfScope)
 }

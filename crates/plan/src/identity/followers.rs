@@ -151,8 +151,8 @@ fn check_place_is_stated(
 
     Err(invalid(format!(
         "enforcement point `{id}` has no place, so whoever takes its key from `{place}` could ask \
-         the nodes about every store: create one with `--place {place}`, or with `--place org` \
-         if it must ask about others"
+         the nodes about every store: create one with the place `{place}`, or with the place \
+         `org` if it must ask about others"
     )))
 }
 
@@ -166,8 +166,8 @@ fn check_place_is_covered(
     }
 
     Err(invalid(format!(
-        "the place of enforcement point `{}` does not cover `{place}`: create one with `--place \
-         {place}`, and list it instead",
+        "the place of enforcement point `{}` does not cover `{place}`: create one with that \
+         place, and list it instead",
         point.id
     )))
 }

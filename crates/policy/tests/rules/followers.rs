@@ -221,7 +221,7 @@ fn settings_are_validated_and_an_edit_can_be_undone() {
     world.ok(remove(store_id("empty")));
 }
 
-fn gateway(name: &str, byte: u8, place: Option<&str>) -> Command {
+pub fn gateway(name: &str, byte: u8, place: Option<&str>) -> Command {
     let kind = CredentialKind::EnforcementPoint { org: id("acme"), place: place.map(id) };
     Command::CreateCredential { id: id(name), label: id(name), kind, secret: secret(byte) }
 }

@@ -82,7 +82,8 @@ fn the_user_form_starts_with_the_attachments_and_sends_only_what_changed() {
 #[test]
 fn a_gateways_search_right_is_granted_at_creation_and_can_be_revoked() {
     let mut driver = at(staffed(), View::Credentials, "portal");
-    driver.press("n").type_text("portal").press("tab tab tab").type_text("on").press("enter");
+    driver.press("n").type_text("portal").press("tab tab tab").type_text("on");
+    driver.press("enter enter");
     driver.press("p enter y").seconds(1).press("y esc esc");
     let may_search = |driver: &Driver| driver.world.org(ORG).attachments.may_search(&id("portal"));
     assert!(may_search(&driver), "{}", driver.screen());

@@ -14,6 +14,7 @@ use bailiwick_policy::object::{AttachmentEdit, AttachmentKind, AttachmentValue};
 use serde_json::{Value as Json, json};
 
 use crate::conditions::apply;
+use crate::followers::gateway;
 
 fn urgency(world: &World, command: &Command) -> Urgency {
     world.state.urgency(&Mutation::from(command))
@@ -56,8 +57,9 @@ fn a_table_edit_is_urgent_by_any_route_unless_the_table_grows() {
 #[test]
 fn narrowing_a_follower_is_urgent() {
     let mut world = two_owners();
+    world.ok(gateway("central", 98, Some("org")));
     let mut shop = Follower::new(id("zone:North"));
-    shop.enforcement_points.insert(id("acme-gate"));
+    shop.enforcement_points.insert(id("central"));
     let create = follower::create(&id("acme"), [(id("shop"), secret(99), shop.clone())]);
     let create = create.into_command();
     assert_eq!(urgency(&world, &create), Growth);

@@ -11,13 +11,18 @@ use bailiwick_rpc::api::{AssumedChecksRequest, CheckManyRequest, CheckRequest};
 
 use super::*;
 
-/// Kit works at `s1`, Sam at `s2`, and Lou at both. Only `s2` lets them void.
+/// Kit works at `s1`, Sam at `s2`, and Lou at both. Only `s2` lets them void, and read the ledger.
 const SHOPS: &str = "
 zones: { north: { name: North } }
 stores:
   s1: { name: One, zone: north, tills: { t1: { name: Front } } }
   s2: { name: Two, zone: north, tills: { t1: { name: Front } } }
-user-groups: { cashiers: { name: Cashiers } }
+entities: { ledger: Ledger }
+access-controls:
+  orders: { name: Orders, scopes: [order.order_read] }
+  ledger: { name: Ledger, scopes: [ledger.ledger_read] }
+user-groups:
+  cashiers: { name: Cashiers, controls: [{ id: orders }, { id: ledger, at: ['store:s2'] }] }
 rules:
   refund: { group: cashiers, allow: refund/issue }
   void: { group: cashiers, allow: refund/void, at: ['store:s2'], if: [resource.amount in 0..35] }
@@ -48,28 +53,29 @@ async fn shops() -> (Node, Key) {
     (node, key)
 }
 
-fn refund(user: &str, action: &str, properties: Value) -> Value {
-    let body = with_obligations(&evaluation(user, action, "refund", "1"));
-    with(&body, "resource.properties", properties)
+/// A request for an action such as `refund/issue`.
+fn request(user: &str, action: &str, place: Option<&str>) -> Value {
+    let (entity, action) = action.split_once('/').unwrap();
+    let body = with_obligations(&evaluation(user, action, entity, "1"));
+    with(&body, "resource.properties", json!({"place": place, "amount": 40}))
 }
 
 #[tokio::test]
 async fn an_evaluation_is_answered_only_for_the_keys_place() {
     let (node, key) = shops().await;
 
-    for (user, action, properties, reason) in [
-        ("kit", "issue", json!({"place": "store:s1"}), "permit_scope"),
-        ("lou", "issue", json!({"place": "till:s1/t1"}), "permit_scope"),
-        ("lou", "issue", json!({}), "permit_scope"),
-        ("sam", "issue", json!({"place": "store:s2"}), "subject_unknown"),
-        ("sam", "issue", json!({}), "subject_unknown"),
-        ("nobody", "issue", json!({}), "subject_unknown"),
-        ("lou", "issue", json!({"place": "store:s2"}), "out_of_scope"),
-        ("lou", "issue", json!({"place": "store:nowhere"}), "out_of_scope"),
-        ("lou", "void", json!({"amount": 20}), "out_of_scope"),
-        ("lou", "void", json!({"amount": 40}), "out_of_scope"),
+    for (user, action, place, reason) in [
+        ("kit", "refund/issue", Some("store:s1"), "permit_scope"),
+        ("lou", "refund/issue", Some("till:s1/t1"), "permit_scope"),
+        ("lou", "order/list", None, "permit_scope"),
+        ("sam", "refund/issue", Some("store:s2"), "subject_unknown"),
+        ("sam", "order/list", None, "subject_unknown"),
+        ("nobody", "order/list", None, "subject_unknown"),
+        ("lou", "refund/void", Some("store:s2"), "out_of_scope"),
+        ("lou", "refund/void", Some("store:nowhere"), "out_of_scope"),
+        ("lou", "ledger/list", None, "out_of_scope"),
     ] {
-        let body = refund(user, action, properties);
+        let body = request(user, action, place);
         let reply = node.post(&key, "evaluation", &[], &body).await;
 
         assert_eq!(reply.json()["context"]["reason"], reason, "{body}");
@@ -82,16 +88,16 @@ async fn an_evaluation_is_answered_only_for_the_keys_place() {
 async fn filters_and_searches_cover_only_the_keys_place() {
     let (node, key) = shops().await;
     let ask = async |api, user, action| {
-        node.post(&key, api, &[], &refund(user, action, json!({}))).await.json()
+        node.post(&key, api, &[], &request(user, action, None)).await.json()
     };
 
-    let filter = ask("filter", "lou", "issue").await;
+    let filter = ask("filter", "lou", "refund/issue").await;
     assert_eq!(filter["clauses"][0]["places"], json!(["store:s1"]), "{filter}");
     assert_eq!(filter["limited_to"], "store:s1");
-    assert_eq!(ask("filter", "lou", "void").await["clauses"], json!([]));
-    assert_eq!(ask("filter", "sam", "issue").await["clauses"], json!([]));
+    assert_eq!(ask("filter", "lou", "ledger/read").await["clauses"], json!([]));
+    assert_eq!(ask("filter", "sam", "refund/issue").await["clauses"], json!([]));
 
-    let found = ask("search/subject", "", "issue").await;
+    let found = ask("search/subject", "", "order/list").await;
     let ids = found["results"].as_array().unwrap().iter().map(|it| it["id"].as_str().unwrap());
     assert_eq!(Vec::from_iter(ids), ["boss", "kit", "lou"]);
     assert!(!found.to_string().contains("north"), "{found}");
