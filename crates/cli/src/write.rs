@@ -4,6 +4,7 @@ pub(crate) mod action;
 pub(crate) mod backend;
 pub(crate) mod confirm;
 pub(crate) mod delivery;
+pub(crate) mod ends;
 pub(crate) mod erase;
 pub(crate) mod invitation;
 mod outcome;

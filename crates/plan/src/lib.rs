@@ -58,7 +58,7 @@ pub use collections::rebased;
 use draft::Draft;
 pub use events::ClusterEvent;
 pub use rows::{RowFault, endpoint_id, faults};
-pub use staff::periods::union as union_of_periods;
+pub use staff::periods::{lifted_end, union as union_of_periods};
 pub use workflow::deferred::{Forecast, forecast, pending_resumptions, targets};
 pub use workflow::proposals::could_decide;
 pub use workflow::requests::can_be_requested;

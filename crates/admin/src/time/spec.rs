@@ -13,6 +13,9 @@ use super::zones::{LOCAL, Zone};
 /// The present time with which a text is validated. Validity does not depend on it.
 const ANY_TIME: Tick = Tick(1_800_000_000_000);
 
+/// The end of a period that has none.
+const NEVER: &str = "never";
+
 /// A valid time, whose instant may depend on the present time and on stores' time zones.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TimeSpec {
@@ -54,7 +57,9 @@ impl TimeSpec {
     ) -> Result<Self, String> {
         let zone = Parts::split(text).zone()?;
         let spec = Self { text: text.trim().into(), direction, is_end, zone, plain };
-        spec.resolve(ANY_TIME, &TimeZone::UTC)?;
+        if !spec.is_never() {
+            spec.resolve(ANY_TIME, &TimeZone::UTC)?;
+        }
         Ok(spec)
     }
 
@@ -65,6 +70,11 @@ impl TimeSpec {
     /// The instant or the duration, if the text is a duration or in RFC 3339 format.
     pub fn plain(&self) -> Option<Moment> {
         self.plain
+    }
+
+    /// Whether the text says that a future period has no end. It then has no instant.
+    pub fn is_never(&self) -> bool {
+        self.is_end && self.looks_ahead() && self.text.eq_ignore_ascii_case(NEVER)
     }
 
     pub fn is_local(&self) -> bool {
@@ -108,8 +118,8 @@ impl TimeSpec {
     /// The instant. `zone` applies if the text says `local`, or names no time zone.
     pub fn resolve(&self, now: Tick, zone: &TimeZone) -> Result<Tick, String> {
         // People write a day in the last year for "never", which other zones may not have.
-        let is_never = self.text.starts_with("9999-");
-        if let Some(plain) = self.plain.filter(|_| *zone == TimeZone::UTC || is_never) {
+        let is_last_year = self.text.starts_with("9999-");
+        if let Some(plain) = self.plain.filter(|_| *zone == TimeZone::UTC || is_last_year) {
             return Ok(plain.from(now));
         }
 

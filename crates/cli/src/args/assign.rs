@@ -22,7 +22,8 @@ pub struct When {
     /// concerned]
     #[arg(long, value_name = "TIME", value_parser = parse_ahead)]
     pub from: Option<TimeSpec>,
-    /// Expiry of the assignment, in the same formats as --from; a date includes that whole day
+    /// Expiry of the assignment, in the same formats as --from; a date includes that whole day,
+    /// and `never` removes an existing expiry
     #[arg(long, value_name = "TIME", value_parser = parse_until)]
     pub until: Option<TimeSpec>,
 }

@@ -91,9 +91,10 @@ impl Context<'_> {
         when: &When,
         concerned: &Concerned,
     ) -> Result<Bounds, CliError> {
+        let until = when.until.as_ref().filter(|until| !until.is_never());
         Ok(Bounds {
             not_before: self.instant("--from", when.from.as_ref(), concerned).await?,
-            not_after: self.instant("--until", when.until.as_ref(), concerned).await?,
+            not_after: self.instant("--until", until, concerned).await?,
         })
     }
 }

@@ -26,11 +26,16 @@ use crate::questions::check::CheckResult;
 use crate::questions::{check, compare, holders, matrix, tenures, who_can, whoami, words};
 use crate::reports::audit;
 use crate::write::action::{Action, Change, Download, Plan};
+use crate::write::ends;
 use crate::write::secret::NewSecret;
 use crate::{cluster, files};
 
 /// Returns what a subcommand asks for, without running it.
 pub(crate) fn action<'a>(context: &'a Context<'_>, subcommand: &'a Subcommand) -> Action<'a> {
+    ends::guarded(context, subcommand, handler(context, subcommand))
+}
+
+fn handler<'a>(context: &'a Context<'_>, subcommand: &'a Subcommand) -> Action<'a> {
     match subcommand {
         Subcommand::Check(question) => Action::query(check::check(context, question)),
         Subcommand::Explain(question) => Action::query(explain(context, question)),

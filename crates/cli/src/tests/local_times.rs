@@ -78,7 +78,7 @@ fn a_plain_import_reads_each_date_at_its_store() {
     let fake = chain();
     let row = |store| format!("id,Name,Store,Group,End date\nbo,Bo,{store},Cashiers,2024-06-30\n");
 
-    refused(&fake, "users", &row("org"), &["different time zones", "`--time-zone`"]);
+    refused(&fake, "users", &row("north-7;east-1"), &["different time zones", "`--time-zone`"]);
     imported(&fake, "users", &row("east-1"));
     let check = "check user:bo refund/issue --place store:east-1 resource.amount=5 --time";
     let at = |time: &str| run(&fake, &format!("{check} {time}")).exit;
@@ -107,6 +107,27 @@ fn a_policy_file_reads_each_date_at_the_stores_that_it_leaves() {
     for until in ["2024-06-30 UTC", "2024-06-30"] {
         assert_eq!(apply("", "org", until).exit, Exit::Done, "{until}");
         assert_eq!(end(), "2024-07-01T00:00:00Z");
+    }
+}
+
+#[test]
+fn an_add_makes_a_temporary_assignment_permanent_only_when_told() {
+    for add in [
+        LEND,
+        "user-group members add Managers kim",
+        "user sets add kim 'Membercare Explore' --place store:north-7",
+        "user roles add kim 'CS Agent'",
+        "user-group sets add Managers 'Membercare Explore' --place org",
+    ] {
+        let fake = chain();
+        done(&fake, &format!("{add} --until 30d"));
+
+        let before = fake.revision();
+        assert_has(&run(&fake, add).stderr, "`never` to make that permanent");
+        assert_eq!(fake.revision(), before, "{add}");
+
+        assert_has(&done(&fake, &format!("{add} --until never")).stderr, "unlimited instead of");
+        done(&fake, add);
     }
 }
 

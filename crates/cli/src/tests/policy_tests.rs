@@ -108,7 +108,7 @@ fn a_fixed_time_applies_to_every_period() {
     done(&fake, "user-group members add Cover pat --until 2080-08-31 --widen-to store:deal --yes");
     let scope = "scope: voucher.voucher_read";
     for (check, time, decision) in [
-        (format!("subject: user:tom, {scope}"), "2080-05-31T23:59:59Z", "deny"),
+        (format!("subject: user:tom, {scope}"), "2080-05-31T22:59:59Z", "deny"),
         (format!("subject: user:tom, {scope}"), "2080-06-01T00:00:00Z", "permit"),
         (PAT.replace("pat", "tom") + ", do: count", "2080-08-31T12:00:00Z", "permit"),
         (PAT.replace("pat", "tom") + ", do: count", "2080-09-01T12:00:00Z", "deny"),
@@ -148,7 +148,7 @@ fn a_test_that_reads_the_real_clock_gets_a_note() {
     let fake = shop();
     let period = "subject: user:tom, scope: voucher.voucher_read, expect: deny";
     let seen = done(&fake, &test_of(&fake, period));
-    assert_has(&seen.stderr, "a period changes its decision at 2080-06-01");
+    assert_has(&seen.stderr, "a period changes its decision at 2080-05-31T23:00");
 
     let hours = format!("{PAT}, do: count, expect: deny");
     let report = run(&fake, &format!("{} --json", test_of(&fake, &hours))).json();

@@ -188,10 +188,10 @@ impl Test {
         format!("{self:#}")
     }
 
-    /// Fails if the test has times that were written in an ambiguous way.
-    fn check_times(&self) -> Result<(), String> {
+    /// Fails if `text`, from which the test was parsed, has ambiguous times.
+    fn check_times(&self, text: &str) -> Result<(), String> {
         let Self::Time(window) = self else { return Ok(()) };
-        window.hours().check_unambiguous().map_err(|why| format!("invalid test `{self:#}`: {why}"))
+        window.hours().check_unambiguous().map_err(|why| format!("invalid test `{text}`: {why}"))
     }
 
     /// The property that the test reads. Of a pair, it is the left one.

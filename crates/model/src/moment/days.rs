@@ -4,6 +4,8 @@ use super::{DAY_S, SECOND_MS, civil_from_days};
 use crate::ids::Tick;
 
 const DAY_MS: u64 = DAY_S.unsigned_abs() * SECOND_MS;
+/// The offset of every time zone is a multiple of a quarter of an hour.
+const OFFSET_STEP_MS: u64 = 15 * 60 * SECOND_MS;
 const MONTHS: [&str; 12] = [
     "January",
     "February",
@@ -20,7 +22,8 @@ const MONTHS: [&str; 12] = [
 ];
 
 /// Describes a moment as `26 March`. The year is added unless the moment is within the coming
-/// eleven months, and the time if it is less than two days away and not midnight.
+/// eleven months. Unless it is midnight, the time is added if the moment is less than two days away,
+/// or may be midnight at a store, where the date would be another one.
 pub fn describe_day(moment: Tick, now: Tick) -> String {
     let (year, month, day) = civil_from_days(day_of(moment));
     let name = usize::try_from(month - 1).ok().and_then(|at| MONTHS.get(at)).unwrap_or(&"");
@@ -29,7 +32,8 @@ pub fn describe_day(moment: Tick, now: Tick) -> String {
         text.push_str(&format!(" {year}"));
     }
     let minutes = moment.0 % DAY_MS / 60_000;
-    if moment.0.abs_diff(now.0) < 2 * DAY_MS && minutes > 0 {
+    let is_near = moment.0.abs_diff(now.0) < 2 * DAY_MS;
+    if minutes > 0 && (is_near || moment.0.is_multiple_of(OFFSET_STEP_MS)) {
         text.push_str(&format!(", {:02}:{:02} UTC", minutes / 60, minutes % 60));
     }
     text
@@ -62,7 +66,8 @@ mod tests {
         assert_eq!(describe_end(hours(8), NOW), "26 December, 19:00 UTC");
         assert_eq!(describe_end(hours(13), NOW), "26 December");
         assert_eq!(describe_day(hours(13), NOW), "27 December");
-        assert_eq!(describe_end(hours(90 * 24), NOW), "26 March");
-        assert_eq!(describe_end(hours(365 * 24), NOW), "26 December 2027");
+        assert_eq!(describe_end(Tick(hours(90 * 24).0 + 1), NOW), "26 March");
+        assert_eq!(describe_end(hours(90 * 24 - 3), NOW), "26 March, 08:00 UTC");
+        assert_eq!(describe_end(hours(365 * 24 + 13), NOW), "26 December 2027");
     }
 }

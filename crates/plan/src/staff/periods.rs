@@ -8,6 +8,7 @@ use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::Bounds;
 use bailiwick_model::temporary_places::lasts_for;
 
+pub use self::replaced::lifted_end;
 pub(crate) use self::replaced::warnings;
 use crate::draft::Draft;
 

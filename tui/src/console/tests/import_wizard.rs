@@ -98,7 +98,8 @@ fn a_missing_file_is_reported_and_another_can_be_named() {
 fn default_values_from_the_form_fill_missing_columns() {
     let mut driver = upgraded();
     name_file(&mut driver, "code,name\npier-1,Pier One\n");
-    driver.press("tab tab").type_text("zone=north").press("enter enter enter right right enter y");
+    driver.press("tab tab").type_text("zone=north");
+    driver.press("enter enter enter enter enter right right enter y");
     let org = driver.world.org(ORG);
     let store = org.stores.get("pier-1").unwrap_or_else(|| panic!("{}", driver.screen()));
     assert_eq!(store.zone.as_ref().map(|it| it.as_str()), Some("north"));

@@ -1,5 +1,6 @@
 //! Scheduling a staged change, and the Schedules screen.
 
+use bailiwick_policy::command::{Command, Field, PutMode, StoreRow};
 use bailiwick_policy::schedule::ScheduleStatus;
 
 use super::changes::assert_shows;
@@ -14,12 +15,14 @@ fn statuses(driver: &Driver) -> Vec<ScheduleStatus> {
 
 #[test]
 fn a_time_without_a_zone_is_that_of_the_stores() {
-    let mut driver = Driver::over(staffed());
-    driver.size(160, 40);
-    driver.press(":").type_text("store edit north-1 --time-zone Asia/Tokyo").press("enter");
-    driver.seconds(1).press("enter y").seconds(2);
-    driver.press(":").type_text("store suspend north-1").press("enter").seconds(1);
+    let world = staffed();
+    let code = "east-1".parse().unwrap();
+    let rows = vec![StoreRow { time_zone: Field::To("Asia/Tokyo".into()), ..StoreRow::new(code) }];
+    world.given(Command::PutStores { org: ORG.parse().unwrap(), mode: PutMode::Edit, rows });
 
+    let mut driver = Driver::over(world);
+    driver.size(160, 40);
+    driver.press("2").seconds(1).press("space A p").seconds(1);
     driver.press("@").seconds(1).type_text("31 December 24:00").press("enter enter").seconds(1);
     assert_shows(&driver, &["-01-01 00:00 Asia/Tokyo"]);
 }

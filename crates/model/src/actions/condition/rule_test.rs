@@ -74,7 +74,7 @@ impl FromStr for WrittenRuleTest {
         let bare_word = word.filter(|_| !text.contains('"'));
         let problem = bare_word.map(|word| invalid(text, &compared_as_text(word)));
         let problem =
-            problem.or_else(|| test.lowered().iter().find_map(|it| it.check_times().err()));
+            problem.or_else(|| test.lowered().iter().find_map(|it| it.check_times(text).err()));
         Ok(Self { test, problem })
     }
 }

@@ -91,7 +91,7 @@ impl FromStr for WrittenTest {
                 abbreviate(text)
             )
         });
-        let problem = problem.or_else(|| test.check_times().err());
+        let problem = problem.or_else(|| test.check_times(text).err());
         Ok(Self { test, problem })
     }
 }

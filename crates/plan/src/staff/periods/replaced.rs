@@ -39,6 +39,17 @@ pub(crate) fn warnings(changes: &[Delta], now: Tick) -> Vec<Arc<str>> {
     warnings.into_iter().map(Arc::from).collect()
 }
 
+/// Describes the first assignment whose unexpired end some changes take away.
+pub fn lifted_end(changes: &[Delta], now: Tick) -> Option<String> {
+    changes.iter().find_map(|change| {
+        let (before, after) = change.before.as_ref().zip(change.after.as_ref())?;
+        let mut periods = replaced(before, after, now).into_iter();
+        let (Held { kind, id, place }, old, _) =
+            periods.find(|(_, old, new)| old.not_after.is_some() && new.not_after.is_none())?;
+        Some(format!("{} has {kind} `{id}` {}", describe_holder(after, place), describe(old)))
+    })
+}
+
 /// What loses an unexpired period and gains another, with both periods.
 fn replaced<'a>(
     before: &'a Object,
