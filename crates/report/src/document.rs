@@ -26,6 +26,7 @@ pub use hours::HoursPart;
 pub use limits::LimitsPart;
 pub use parts::*;
 pub use rules::{RuleInFile, RulePart};
+pub use suspension::Suspension;
 pub use times::FileTime;
 
 mod attachments;
@@ -38,6 +39,7 @@ mod memberships;
 mod objects;
 mod parts;
 mod rules;
+mod suspension;
 mod temporary_places;
 mod times;
 
