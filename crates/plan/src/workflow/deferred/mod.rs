@@ -35,6 +35,7 @@ use super::{proposals, requests, schedules};
 use crate::{Origin, Plan, plan_with_origin};
 pub use forecast::{Forecast, forecast};
 use revocations::Survivors;
+pub use revocations::pending_resumptions;
 pub(crate) use revocations::{as_suspension, only_revokes};
 pub use targets::targets;
 pub(crate) use voiding::{fail_distrusted, fail_resumptions, may_void, warn_of_voided};
