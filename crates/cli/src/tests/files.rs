@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::io::Write;
 use std::os::fd::AsRawFd;
 
-use bailiwick_policy::document::Document;
+use bailiwick_policy::document::{Document, Suspension};
 use bailiwick_policy::ids::CredentialId;
 use bailiwick_policy::object::{Credential, CredentialKind, Object};
 
@@ -694,7 +694,7 @@ fn case_keycloak_config_cli_1542_a_corrected_name_leaves_a_suspended_user_suspen
         "users:\n  ann:\n    name: Ann Hale-Winter\n    type: standard\n    email: ann@acme.example\n    places:\n      - zone:east\n",
     );
     let ann = before.users.get_mut("ann").expect("ann");
-    assert!(ann.suspended && !ann.groups.is_empty());
+    assert!(ann.suspended == Suspension::Indefinite && !ann.groups.is_empty());
     ann.name = "Ann Hale-Winter".parse().expect("a name");
     assert_eq!(document(&fake), before);
 }

@@ -18,7 +18,7 @@ use bailiwick_plan::{endpoint_id, is_instance};
 
 use super::memberships::placed_parts;
 use super::parts::*;
-use super::{ActionTablePart, BadDocument, bad};
+use super::{ActionTablePart, BadDocument, Suspension, bad};
 
 pub(super) const AT_IS_EMPTY: &str =
     "`at` is empty: list places, or use `org` for the whole organisation";
@@ -550,7 +550,7 @@ pub(super) fn user_part(org: &OrgState, user: &User) -> UserPart {
         user_type: user.user_type,
         audience: more.audience,
         email: more.email.clone(),
-        suspended: !user.active,
+        suspended: Suspension::of(user),
         places: org.permanent_places(user),
         designation: more.designation.clone(),
         groups: more
@@ -570,9 +570,9 @@ pub(super) fn user_part(org: &OrgState, user: &User) -> UserPart {
 }
 
 pub(super) fn user(org: &OrgState, id: &UserId, part: &UserPart) -> Result<User, BadDocument> {
-    // No file has the marks of a sync, so they stay.
+    // Only a sync sets its marks. A file can keep them, or overrule the suspension.
     let mut sync = org.users.get(id).map(|user| user.more().sync.clone()).unwrap_or_default();
-    sync.missing &= part.suspended;
+    sync.missing &= part.suspended == Suspension::Missing;
 
     let at = |field: &str| format!("users.{id}.{field}");
     let more = UserMore {
@@ -594,7 +594,7 @@ pub(super) fn user(org: &OrgState, id: &UserId, part: &UserPart) -> Result<User,
     };
 
     let name = part.name.clone();
-    let active = !part.suspended;
+    let active = part.suspended.is_none();
     let blank = User {
         org: org.org.org.clone(),
         id: id.clone(),

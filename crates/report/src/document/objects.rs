@@ -286,7 +286,7 @@ impl Document {
 }
 
 fn is_active_owner(part: &UserPart) -> bool {
-    part.user_type == UserType::Owner && !part.suspended
+    part.user_type == UserType::Owner && part.suspended.is_none()
 }
 
 /// Returns codes with their parts, parents first. Codes in a cycle come last; planning refuses

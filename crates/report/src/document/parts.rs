@@ -20,7 +20,7 @@ use bailiwick_model::place::{Bounds, Place};
 use serde::{Deserialize, Deserializer, Serialize};
 
 use super::times::{FileTime, beginning, bounds, end};
-use super::{ActionTablePart, BadDocument, HoursPart, LimitsPart, RulePart, bad};
+use super::{ActionTablePart, BadDocument, HoursPart, LimitsPart, RulePart, Suspension, bad};
 
 /// A part of a document.
 pub trait Part: Clone {
@@ -353,8 +353,8 @@ parts! {
         external_id: Option<Arc<str>>,
         #[serde(skip_serializing_if = "is_false")]
         service_account: bool,
-        #[serde(skip_serializing_if = "is_false")]
-        suspended: bool,
+        #[serde(skip_serializing_if = "Suspension::is_none")]
+        suspended: Suspension,
         /// The places where the user may act at all, without the temporary ones.
         places: Vec<Place>,
         designation: Option<Designation>,

@@ -9,7 +9,7 @@ use bailiwick_fixtures::world::{
 };
 use bailiwick_policy::command::{Command, EndpointRow, Field, PutMode};
 use bailiwick_policy::decide::request::Reason;
-use bailiwick_policy::document::Document;
+use bailiwick_policy::document::{Document, Suspension};
 use bailiwick_policy::object::*;
 use bailiwick_policy::outcome::{Outcome, RejectionCode};
 use bailiwick_policy::state::{OrgState, State};
@@ -145,7 +145,10 @@ fn applying_is_judged_as_a_command_is() {
         RejectionCode::GroupUnknown
     );
     assert_eq!(
-        refused(&|document| document.users.values_mut().for_each(|user| user.suspended = true)),
+        refused(&|document| document
+            .users
+            .values_mut()
+            .for_each(|user| user.suspended = Suspension::Indefinite)),
         RejectionCode::LastOwner
     );
     // The objects have changed since the difference was computed.

@@ -86,7 +86,7 @@ fn um_18_only_an_owner_restores_the_suspension_of_a_sync() {
 }
 
 #[test]
-fn the_marks_of_a_sync_reach_no_export_no_follower_and_no_older_cluster() {
+fn the_marks_of_a_sync_survive_an_export_and_reach_no_follower_or_older_cluster() {
     let mut world = two_owners();
     world.ok(suspend_as_missing("sam"));
 
@@ -100,6 +100,22 @@ fn the_marks_of_a_sync_reach_no_export_no_follower_and_no_older_cluster() {
 
     world.state.cluster_version = ClusterVersion::V5;
     assert_eq!(world.no(suspend_as_missing("sid")), RejectionCode::VersionRequired);
+}
+
+#[test]
+fn a_policy_file_that_suspends_a_missing_user_overrules_the_sync() {
+    let mut world = two_owners();
+    world.ok(suspend_as_missing("sam"));
+
+    let mut file = Document::from_org(world.acme_state());
+    let suspended = &mut file.users.get_mut("sam").unwrap().suspended;
+    assert_eq!(serde_json::to_value(*suspended).unwrap(), "missing");
+    assert_eq!(*suspended, serde_json::from_value("missing".into()).unwrap());
+
+    *suspended = serde_json::from_value(true.into()).unwrap();
+    world.ok(difference(&world.state, &file, false));
+    let sam = &world.acme_state().users["sam"];
+    assert!(!sam.active && !sam.more().sync.missing);
 }
 
 #[test]
