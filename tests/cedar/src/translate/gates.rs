@@ -2,6 +2,7 @@
 //! which in Cedar goes before every permit; that an endpoint for everybody stands before the place
 //! is written into those of the place.
 
+use bailiwick_policy::document::Suspension;
 use serde_json::Value;
 
 use super::routes::{Of, routes};
@@ -96,7 +97,7 @@ fn subjects(source: &Source<'_>, world: &mut World) {
         }
     }
     for (id, user) in &source.document.users {
-        world.entity(uid("User", id)).has("active", !user.suspended);
+        world.entity(uid("User", id)).has("active", user.suspended == Suspension::None);
     }
     for (id, application) in &source.document.applications {
         let keyed = source.planted(Plant::KeysIgnored)
