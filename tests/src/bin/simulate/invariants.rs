@@ -11,6 +11,7 @@ use bailiwick_policy::ids::{RequestId, Revision};
 use bailiwick_policy::object::Object;
 use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::state::State;
+use bailiwick_policy::version::WRITABLE_MIN;
 use bailiwick_rpc::api::At;
 use bailiwick_storage::AuditReader;
 
@@ -80,7 +81,8 @@ fn check_states(history: &History) {
         removed.extend(old.members.difference(&new.members).copied());
         ensure(Invariant::Membership, new.members.is_disjoint(&removed), step);
         ensure(Invariant::Membership, old.version <= new.version, step);
-        if old.version < new.version && old.revision > Revision(0) {
+        // A leader raises older data to `WRITABLE_MIN` without asking the members.
+        if old.version.max(WRITABLE_MIN) < new.version && old.revision > Revision(0) {
             // A stopped node could come back with an older build. A node goes on with a request
             // whose client has given up, so any request for this version may have raised it.
             let requested = history.upgrades[&new.version];
