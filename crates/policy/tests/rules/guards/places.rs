@@ -10,7 +10,7 @@ use bailiwick_fixtures::schedules::{schedule, step};
 use bailiwick_fixtures::world::*;
 use bailiwick_policy::authority::visibility::{Viewer, visible};
 use bailiwick_policy::command::{Actor, Command, Field, PutMode, StoreRow, Verb};
-use bailiwick_policy::ids::{ObjectId, Tick};
+use bailiwick_policy::ids::{ObjectId, Tick, UserId};
 use bailiwick_policy::model::access_rule::RuleCommand;
 use bailiwick_policy::model::local_limits::{LimitCommand, LocalLimit};
 use bailiwick_policy::mutation::Mutation;
@@ -72,7 +72,13 @@ impl Tally {
         let state = &world.state;
         let actor = Actor::Credential(viewer.credential.clone());
         let planned = preview(state, &actor, std::slice::from_ref(command), Tick(world.now), true);
-        let sent = format!("{:?}", Mutation::from(&*effective_command(state, command)));
+
+        let mut sent = format!("{:?}", Mutation::from(&*effective_command(state, command)));
+        // An author who takes work back is shown it as they wrote it.
+        let own = ended_work(command).and_then(|work| request_of(state, &work));
+        if let Some((_, mutation)) = own.filter(|(author, _)| author.as_ref() == viewer.user()) {
+            sent += &format!("{mutation:?}");
+        }
         self.search(state, viewer, &unnamed(hidden, &sent), planned)
     }
 
@@ -85,13 +91,7 @@ impl Tally {
         work: &ObjectId,
     ) -> Verdict {
         let state = &world.state;
-        let (author, mutation) = match state.get(work).expect("pending work") {
-            Object::Proposal(proposal) => (proposal.user.clone(), Mutation::from(&*proposal)),
-            other => {
-                let schedule = other.record().and_then(|it| it.as_schedule()).expect("a schedule");
-                (schedule.user.clone(), Mutation::from(&*schedule.command))
-            }
-        };
+        let (author, mutation) = request_of(state, work).expect("pending work");
 
         let sent = format!("{mutation:?}");
         let unnamed = unnamed(hidden, &sent);
@@ -120,6 +120,28 @@ impl Tally {
         match find(&shown) {
             Some(word) => Err(format!("`{}` is shown `{word}`: {shown}", viewer.credential)),
             None => Ok(()),
+        }
+    }
+}
+
+/// The proposal or schedule that a command withdraws or cancels.
+fn ended_work(command: &Command) -> Option<ObjectId> {
+    match Mutation::from(command) {
+        Mutation::Basic(Command::Withdraw { org, proposal }) => {
+            Some(ObjectId::Proposal(org, proposal))
+        }
+        Mutation::CancelSchedule { id, .. } => Some(work::schedule_id(id)),
+        _other => None,
+    }
+}
+
+/// The author and the command of a proposal or a schedule.
+fn request_of(state: &State, work: &ObjectId) -> Option<(Option<UserId>, Mutation)> {
+    match state.get(work)? {
+        Object::Proposal(proposal) => Some((proposal.user.clone(), Mutation::from(&*proposal))),
+        other => {
+            let schedule = other.record()?.as_schedule()?;
+            Some((schedule.user.clone(), Mutation::from(&*schedule.command)))
         }
     }
 }
