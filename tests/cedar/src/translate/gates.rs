@@ -3,6 +3,7 @@
 //! is written into those of the place.
 
 use bailiwick_policy::document::Suspension;
+use bailiwick_policy::place::Bounds;
 use serde_json::Value;
 
 use super::routes::{Of, routes};
@@ -101,7 +102,9 @@ fn subjects(source: &Source<'_>, world: &mut World) {
     }
     for (id, application) in &source.document.applications {
         let keyed = source.planted(Plant::KeysIgnored)
-            || source.scene.keys.get(id).is_none_or(|until| source.in_force(None, *until));
+            || source.scene.keys.get(id).is_none_or(|until| {
+                source.in_force(Bounds { not_before: None, not_after: *until })
+            });
         let kind = serde_json::to_value(application.kind).unwrap_or(Value::Null);
         world
             .entity(uid("Application", id))
