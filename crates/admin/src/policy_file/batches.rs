@@ -59,7 +59,8 @@ pub fn has_interim_access(state: &State, commands: &[Command]) -> bool {
 
     let before = expanded(state, &all);
     let mut current = before.clone();
-    let (mut gains, mut losses) = (0, 0);
+    let mut gains = 0;
+    let mut losses = 0;
     let mut all_stored = Vec::new();
     for batch in &batches {
         let (next, stored) = applied(&current, batch);
@@ -179,7 +180,8 @@ fn can_be_interim(state: &State, change: &Delta) -> bool {
 
 /// The numbers of gains and of losses of all subjects, including the places that open or close.
 fn count_differences(impact: &Impact) -> [u64; 2] {
-    let (mut gains, mut losses) = (impact.gained, impact.lost);
+    let mut gains = impact.gained;
+    let mut losses = impact.lost;
     for row in &impact.people {
         gains += row.subjects * row.gained;
         losses += row.subjects * row.lost;

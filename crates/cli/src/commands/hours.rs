@@ -60,7 +60,8 @@ async fn parse_opening(
     let written = WrittenOpening::parse(date, &texts).map_err(to_usage)?;
 
     if written.ambiguity.is_some() {
-        let (org, filter) = (context.org().await?, HoursFilter::Own(place.clone()));
+        let org = context.org().await?;
+        let filter = HoursFilter::Own(place.clone());
         let stored = rows::read_all(context.api, &org, filter, context.at_for_change()).await?;
         let wanted = written.opening.written();
         let day = date.map(|date| date.to_string());

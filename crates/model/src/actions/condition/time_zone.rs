@@ -76,7 +76,8 @@ mod tests {
 
     #[test]
     fn every_abbreviation_is_refused_and_a_valid_one_has_an_equivalent_that_is_accepted() {
-        let (january, july) = (Tick(1_800_000_000_000), Tick(1_815_000_000_000));
+        let january = Tick(1_800_000_000_000);
+        let july = Tick(1_815_000_000_000);
         for (names, zone) in REGIONS {
             for name in names {
                 assert!(check_time_zone(name).is_err_and(|it| it.contains(zone)), "{name}");

@@ -93,7 +93,8 @@ impl Window {
     }
 
     fn extends(&self, other: &Self) -> bool {
-        let (own, others) = (self.hours, other.hours);
+        let own = self.hours;
+        let others = other.hours;
         self.weekdays().all(|day| other.has_day(day))
             && own.from <= others.from
             && others.from + others.length() <= own.from + own.length()
