@@ -218,22 +218,40 @@ mod tests {
         [MAP_OF_ONE, &method, MAP_OF_ONE, &variant, &payload].concat()
     }
 
+    /// The encoded response to a method of 9dcfe096.
+    async fn serve(
+        fixture: &Fixture,
+        caller: &CallerIdentity,
+        method: &str,
+        arguments: &Value,
+    ) -> Vec<u8> {
+        let request = serde_json::from_value(json!({ method: arguments }));
+        let request = request.unwrap_or_else(|error| panic!("{method}: {error}"));
+        let adapter = Adapter { service: fixture.service.clone(), caller: caller.clone() };
+        let serving = Server(adapter).serve(tarpc::context::current(), request);
+        encode(&Box::pin(serving).await.unwrap()).unwrap()
+    }
+
     #[tokio::test]
     async fn each_method_answers_each_caller_as_the_call_service_does() {
+        // Some replies depend on the clock, which can advance between the two calls.
+        const ATTEMPTS: usize = 10;
+
         let fixture = Fixture::new(QUOTAS).await;
         let owner = fixture.owner("ann-key").await.identity;
         let gateway = fixture.gateway().await.identity;
 
         for caller in [fixture.operator.clone(), owner, gateway, CallerIdentity::default()] {
             for (method, arguments, name, body) in duplicates() {
-                let request = serde_json::from_value(json!({ method: arguments }));
-                let request = request.unwrap_or_else(|error| panic!("{method}: {error}"));
-                let adapter = Adapter { service: fixture.service.clone(), caller: caller.clone() };
-                let serving = Server(adapter).serve(tarpc::context::current(), request);
-                let served = encode(&Box::pin(serving).await.unwrap()).unwrap();
-
-                let called = call_encoded(&fixture.service, &caller, name, body).await;
-                assert_eq!(served, response(method, called), "{method}");
+                for attempt in 1..=ATTEMPTS {
+                    let served = serve(&fixture, &caller, method, &arguments).await;
+                    let called = call_encoded(&fixture.service, &caller, name, body.clone()).await;
+                    let called = response(method, called);
+                    if served == called {
+                        break;
+                    }
+                    assert!(attempt < ATTEMPTS, "{method}: {served:?} differs from {called:?}");
+                }
             }
         }
     }
