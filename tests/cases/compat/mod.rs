@@ -15,6 +15,8 @@ pub(crate) fn programs() -> Programs {
     Programs {
         node: env!("CARGO_BIN_EXE_bailiwick-tests-node").into(),
         cli: env!("CARGO_BIN_EXE_bailiwick-tests-console").into(),
+        node_is_released: false,
+        cli_is_released: false,
     }
 }
 

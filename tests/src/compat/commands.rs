@@ -21,7 +21,7 @@ pub(super) async fn run(sandbox: &Sandbox, name: &str, detail: Detail) -> Transc
     let mut shell = Shell::new(sandbox, detail);
     shell.set("MUTE", &mute.address);
     for step in &mut transcript.steps {
-        step.result = shell.run(&step.input).await;
+        step.result = shell.run(step.input_for(&sandbox.programs)).await;
     }
     transcript
 }

@@ -22,7 +22,7 @@ const LEADER: usize = 3;
 pub async fn check_commands(release: &Release, old: &Programs, new: &Programs) {
     let version = old.cluster_version().await;
     for (upgraded, leader) in [(1, "old"), (LEADER, "new")] {
-        let sandbox = Sandbox::new(release, old, NODES).await;
+        let mut sandbox = Sandbox::new(release, old, NODES).await;
         let mut nodes: Vec<Node> =
             (1..=NODES).map(|id| sandbox.spawn(&old.node, id, &[])).collect();
         for node in &mut nodes {
@@ -30,6 +30,9 @@ pub async fn check_commands(release: &Release, old: &Programs, new: &Programs) {
         }
         // An old leader must initialise the cluster, so that it starts at the release's version.
         assert_equal(&sandbox.client(), &[1, 2, 3]).await;
+        if upgraded == 1 {
+            sandbox.programs = old.with_node_of(new);
+        }
         nodes.remove(upgraded - 1).stop().await;
         let mut upgraded = sandbox.spawn(&new.node, upgraded, &[]);
         sandbox.ready(&mut upgraded).await;

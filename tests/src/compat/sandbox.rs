@@ -32,13 +32,31 @@ const SHARED_CERTIFICATE: &str = "certs/node.pem";
 pub struct Programs {
     pub node: PathBuf,
     pub cli: PathBuf,
+    pub node_is_released: bool,
+    pub cli_is_released: bool,
 }
 
 impl Programs {
-    /// Returns the programs in a directory.
+    /// Returns today's programs, which are in a directory.
     pub fn in_directory(directory: &Path) -> Self {
         let directory = std::path::absolute(directory).expect("a path");
-        Self { node: directory.join("bailiwick-node"), cli: directory.join("bailiwick") }
+        Self {
+            node: directory.join("bailiwick-node"),
+            cli: directory.join("bailiwick"),
+            node_is_released: false,
+            cli_is_released: false,
+        }
+    }
+
+    /// Returns a release's programs, which are in a directory.
+    pub fn released(directory: &Path) -> Self {
+        Self { node_is_released: true, cli_is_released: true, ..Self::in_directory(directory) }
+    }
+
+    /// Returns this CLI with the node of `other`.
+    #[must_use]
+    pub fn with_node_of(&self, other: &Self) -> Self {
+        Self { node: other.node.clone(), node_is_released: other.node_is_released, ..self.clone() }
     }
 
     /// Returns the newest cluster version that the node supports.

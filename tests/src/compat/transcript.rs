@@ -1,12 +1,15 @@
 //! The format of recordings: a line that starts with `$ ` is the input of a step, and the next line
 //! is its result, as JSON. Comments start with `#`.
+//!
+//! If today's programs need another input than the release's, a line between the two that starts
+//! with `< ` has the release's.
 
 use std::fmt::Write;
 use std::path::Path;
 
 use serde_json::Value;
 
-use super::shape;
+use super::{Programs, shape};
 
 /// A sequence of steps.
 #[derive(Clone, Debug)]
@@ -22,8 +25,20 @@ pub struct Step {
     /// The comments and blank lines before the input.
     pub comments: String,
     pub input: String,
+    /// The input for the release's own program, if it differs.
+    pub released_input: Option<String>,
     /// `null` until the step has been recorded.
     pub result: Value,
+}
+
+impl Step {
+    /// Returns the input for the program that parses it: the CLI, or the node for an HTTP request.
+    pub fn input_for(&self, programs: &Programs) -> &str {
+        let is_command = self.input.starts_with("bailiwick ");
+        let is_released =
+            if is_command { programs.cli_is_released } else { programs.node_is_released };
+        self.released_input.as_deref().filter(|_| is_released).unwrap_or(&self.input)
+    }
 }
 
 impl Transcript {
@@ -34,7 +49,9 @@ impl Transcript {
         for (number, line) in (1..).zip(super::read(path).lines()) {
             if let Some(input) = line.strip_prefix("$ ") {
                 let comments = std::mem::take(&mut comments);
-                steps.push(Step { comments, input: input.to_owned(), result: Value::Null });
+                steps.push(Step { comments, input: input.to_owned(), ..Step::default() });
+            } else if let (Some(input), Some(step)) = (line.strip_prefix("< "), steps.last_mut()) {
+                step.released_input = Some(input.to_owned());
             } else if line.is_empty() || line.starts_with('#') {
                 writeln!(comments, "{line}").expect("a string");
             } else {
@@ -53,8 +70,12 @@ impl Transcript {
     /// Writes the transcript to its file in a directory.
     pub fn write(&self, directory: &Path) {
         let mut text = String::new();
-        for Step { comments, input, result } in &self.steps {
-            writeln!(text, "{comments}$ {input}\n{result}").expect("a string");
+        for Step { comments, input, released_input, result } in &self.steps {
+            writeln!(text, "{comments}$ {input}").expect("a string");
+            if let Some(input) = released_input {
+                writeln!(text, "< {input}").expect("a string");
+            }
+            writeln!(text, "{result}").expect("a string");
         }
         std::fs::write(directory.join(&self.name), text).expect("the transcript is written");
     }

@@ -44,7 +44,7 @@ pub struct Options {
 
 pub async fn run(options: Options) -> Result<(), String> {
     let release = Release::new(&options.commit);
-    let old = Programs::in_directory(&options.old);
+    let old = Programs::released(&options.old);
     let Some(new) = options.new.as_deref().map(Programs::in_directory) else {
         record(&release, &old).await;
         return Ok(());
@@ -73,12 +73,10 @@ async fn test_interfaces(release: &Release, old: &Programs, new: &Programs) {
     let stage = |name: &str| eprintln!("== {}: {name}", release.commit);
 
     stage("the old command line against a new node");
-    let programs = Programs { node: new.node.clone(), cli: old.cli.clone() };
-    release.assert_compatible(&commands::observe(release, &programs).await);
+    release.assert_compatible(&commands::observe(release, &old.with_node_of(new)).await);
 
     stage("the new command line against an old node");
-    let programs = Programs { node: old.node.clone(), cli: new.cli.clone() };
-    release.assert_compatible(&commands::observe(release, &programs).await);
+    release.assert_compatible(&commands::observe(release, &new.with_node_of(old)).await);
 
     stage("data freshly written by an old node, opened by a new node");
     let scratch = tempfile::tempdir().expect("a temporary directory");
