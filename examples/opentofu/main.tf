@@ -52,7 +52,7 @@ resource "restapi_object" "zone" {
 resource "restapi_object" "store" {
   path = "/stores"
   # An update leaves these unchanged, so other people can suspend the store or allocate a group.
-  ignore_changes_to = concat(local.read_only, ["active", "group", "observe", "labels"])
+  ignore_changes_to = concat(local.read_only, ["active", "group", "observe", "trial", "labels"])
   data = jsonencode({
     code         = "lerwick-1"
     name         = var.store_name

@@ -9,8 +9,9 @@ use std::fmt;
 use std::io::{self, Read};
 use std::time::Duration;
 
-use bailiwick_policy::ids::{Revision, Tick};
+use bailiwick_policy::ids::{EndpointId, Revision, Tick};
 use bailiwick_policy::object::Object;
+use bailiwick_policy::report::calls::Caller;
 use bailiwick_policy::report::fleet::Machine;
 use bailiwick_policy::report::projection::{COPY_VERSION, Part};
 use bailiwick_policy::state::State;
@@ -130,10 +131,30 @@ pub type Marks = BTreeMap<String, (Tick, Tick)>;
 #[serde(default)]
 pub struct Report {
     pub marks: Marks,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub calls: Option<CallReport>,
     #[serde(deserialize_with = "bounded")]
     pub denials: Vec<Denial>,
+    /// The number of denials that the follower had no room for.
+    pub dropped_denials: u64,
     /// The last erasure that the follower has applied.
     pub last_erasure: Revision,
+}
+
+/// The last permitted call of each endpoint by each caller.
+pub type Calls = BTreeMap<EndpointId, BTreeMap<Caller, Tick>>;
+
+/// Some of the calls that a follower has not reported yet.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct CallReport {
+    pub calls: Calls,
+    /// When the follower began its present records, by the cluster's time.
+    pub started_at: Tick,
+    /// Whether it has lost calls since its last report.
+    pub has_lost_calls: bool,
+    /// Whether it has no further calls to report.
+    pub is_complete: bool,
 }
 
 /// A part of a copy as it is sent and stored.

@@ -108,7 +108,7 @@ impl<'a> Target<'a> {
                 "properties and a time apply only to the actions of tables and rules".to_owned()
             );
         };
-        // The deny feed shows the action as `use`.
+        // A recorded denial shows the action as `use`.
         let agrees = |given: &str| {
             ["", "use", &resource.action].iter().any(|it| it.eq_ignore_ascii_case(given))
         };

@@ -21,8 +21,8 @@ use self::labels::LabelColumns;
 use self::user_sets::{GroupSets, SET_COLUMNS};
 use crate::cell;
 use crate::import::{
-    EXTERNAL_ID_SEPARATORS, GROUP_SEPARATORS, PERMISSION_SEPARATORS, VIA_DEFAULT, VIA_EXPLICIT,
-    WEEKLY_HOURS, hours,
+    EXTERNAL_ID_SEPARATORS, GROUP_SEPARATORS, PERMISSION_SEPARATORS, TRIAL, VIA_DEFAULT,
+    VIA_EXPLICIT, WEEKLY_HOURS, hours,
 };
 use crate::parse::SCOPE_SEPARATORS;
 
@@ -162,9 +162,8 @@ impl CsvError {
 }
 
 impl ExportTable {
-    /// Converts the items of [`ExportKind::list`]. `default_observes` says whether the
-    /// organisation's default access group is in observe mode. Only users and stores need
-    /// `attachments`.
+    /// Converts the items of [`ExportKind::list`]. `default_observes` says whether the stores
+    /// that inherit the default access group are open. Only users and stores need `attachments`.
     pub fn new(
         kind: &ExportKind,
         items: &[Item],
@@ -203,7 +202,7 @@ impl ExportTable {
             cells.extend(labels.values(item).map(optional));
             Some(cells)
         };
-        Self {
+        let table = Self {
             columns: kind
                 .columns()
                 .iter()
@@ -212,7 +211,25 @@ impl ExportTable {
                 .collect(),
             rows: items.iter().filter_map(full_row).collect(),
             time_limited_users: items.iter().filter(is_time_limited).count(),
+        };
+        table.with_trials(items)
+    }
+
+    /// Adds a column of trials, if any store has its own.
+    fn with_trials(mut self, items: &[Item]) -> Self {
+        let own_trials = items.iter().map(|item| match item {
+            Item::Store { store, .. } => store.trial.as_ref(),
+            _ => None,
+        });
+        if own_trials.clone().all(|own| own.is_none()) {
+            return self;
         }
+
+        self.columns.push(TRIAL.to_owned());
+        for (row, own) in self.rows.iter_mut().zip(own_trials) {
+            row.push(optional(own));
+        }
+        self
     }
 
     /// Adds a column of weekly hours, if any store among the same `items` has its own.

@@ -39,7 +39,7 @@ pub use self::reading::survey::{ColumnUse, Survey};
 pub use self::reading::table::{Record, Table, read_table};
 pub use self::reading::workbook::is_container as is_workbook;
 pub use self::recognising::columns::Column;
-pub(crate) use self::recognising::columns::WEEKLY_HOURS;
+pub(crate) use self::recognising::columns::{TRIAL, WEEKLY_HOURS};
 pub use self::recognising::dates::DateOrder;
 pub use self::recognising::kind::ImportKind;
 pub use self::recognising::layout::{

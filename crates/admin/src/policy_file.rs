@@ -12,6 +12,7 @@ mod export_tests;
 mod fault_tests;
 mod locate;
 mod omissions;
+mod open_stores;
 mod other_org;
 #[cfg(test)]
 mod rule_tests;

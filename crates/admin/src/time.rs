@@ -2,7 +2,7 @@
 //!
 //! A time is a duration, or a day with an optional clock time and time zone. The zone `local` is
 //! that of the stores concerned, and is the default except in reports about the past. Clients
-//! resolve times, and send only instants.
+//! resolve times, and send only instants, except in the filter of denials.
 
 mod days;
 mod parts;

@@ -8,6 +8,7 @@ mod applications;
 mod as_of;
 mod assign;
 mod bundles;
+mod callers;
 mod catalogue;
 mod changes;
 mod common;
@@ -43,6 +44,7 @@ pub use self::applications::*;
 pub use self::as_of::*;
 pub use self::assign::*;
 pub use self::bundles::*;
+pub use self::callers::*;
 pub use self::catalogue::*;
 pub use self::changes::*;
 pub use self::common::*;
@@ -245,7 +247,7 @@ Columns (* = required):
              With --daily-hours, each day has its own column instead.
              access_group and tills are read only if you name their columns with --map.
   tills      store* code* name
-  allocations  store* access_group* via
+  allocations  store* access_group* via trial observing
              If access_group is blank or via is `default`, the store inherits the default group.
   users      email* id name userRole groupName title firstName middleName lastName mobile
              accessibleEntities userType audience active externalId startDate endDate

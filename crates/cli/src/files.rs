@@ -193,7 +193,7 @@ pub(crate) async fn preview(
 /// The commands that make the organisation's policy match the file; none if it already does.
 pub(crate) async fn commands(context: &Context<'_>, args: &Apply) -> Result<Plan, CliError> {
     let planned = plan_to_apply(context, args).await?;
-    Ok(Plan { warnings: planned.warnings(), commands: planned.commands, reads: Vec::new() })
+    Ok(Plan { warnings: planned.warnings(), ..planned.commands.into() })
 }
 
 /// Like [`plan`], for a caller that sends the batches one after the other.

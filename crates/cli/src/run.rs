@@ -247,6 +247,11 @@ async fn submit(
             let exit = out.report(&result)?;
 
             note_request(context, &plan, result.refusal(), out)?;
+            let is_in_effect =
+                exit == Exit::Done && context.proposing.is_none() && context.scheduling.is_none();
+            if let Some(next_step) = plan.next_step.as_ref().filter(|_| is_in_effect && !out.json) {
+                out.note(next_step)?;
+            }
             Ok(exit)
         }
         Change::Secret(task) => {

@@ -41,6 +41,8 @@ pub struct Trace<'a> {
     pub till: Option<&'a Arc<Till>>,
     /// The group in force, if the subject is a store or a till.
     pub group: Option<(&'a Arc<Group>, Via)>,
+    /// The group on trial, if the group in force permits the call.
+    pub trial: Option<&'a Arc<Group>>,
     /// For a user or an application: the place that the request names, or the reason why nothing is
     /// permitted there.
     pub place: Option<Result<Place, Reason>>,
@@ -65,6 +67,23 @@ pub fn evaluate<'a>(state: &'a State, request: &Request<'a>) -> (Decision, Trace
         decision.obligations = people::always(state, principal, trace.endpoint);
     }
     (decision, trace)
+}
+
+/// The decision on a request as it would be without a trial, so that `would_deny` means that the
+/// store is open. Reports of who has access use this.
+pub fn without_trial(state: &State, request: &Request<'_>, decision: Decision) -> Decision {
+    let Some(org) = state.orgs.get(request.org) else { return decision };
+    let store = codes(request.subject).and_then(|(store, _)| org.stores.get(store));
+    let Some(store) = store.filter(|store| org.trial_of(store).is_some()) else { return decision };
+    if !org.observes(store) {
+        return Decision { would_deny: None, ..decision };
+    }
+
+    let (_, trace) = evaluate(state, request);
+    match trace.group.zip(trace.endpoint) {
+        Some(((group, via), endpoint)) => check_group(org, group, via, true, endpoint),
+        None => decision,
+    }
 }
 
 impl<'a> Trace<'a> {
@@ -178,7 +197,7 @@ impl<'a> Trace<'a> {
     }
 
     /// Step 7 for a till: checks the store's group, or the org's default group (AG-16, AG-19,
-    /// AG-24).
+    /// AG-24). A trial only marks the permits that it would deny (AG-33).
     fn check_store(
         &mut self,
         org: &'a OrgState,
@@ -187,7 +206,11 @@ impl<'a> Trace<'a> {
     ) -> Result<Decision, Reason> {
         let (group, via) = org.effective_group(store).ok_or(Reason::NoAccessGroup)?;
         self.group = Some((group, via));
-        Ok(check_group(org, group, via, org.observes(store), endpoint))
+        let decision = check_group(org, group, via, org.observes(store), endpoint);
+
+        let trial = org.trial_of(store).and_then(|id| org.groups.get(id));
+        self.trial = trial.filter(|_| decision.verdict() == Verdict::Permit);
+        Ok(self.trial.map_or(decision, |trial| check_group(org, trial, via, true, endpoint)))
     }
 }
 

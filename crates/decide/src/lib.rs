@@ -16,8 +16,8 @@
 //!    permitting it.
 //!
 //! `evaluate` takes these steps over the state, slowly, and keeps a trace of them. Checks use
-//! `index`, which gives the same answers without disk access, allocation or locks. It writes
-//! nothing except a mark on grants that are used for the first time in a while.
+//! `index`, which gives the same answers without disk access, allocation or locks. Only the first
+//! use of a grant or an endpoint in a while is recorded, and a new caller's name is then copied.
 //!
 //! Most of a check's time is spent waiting for memory. So the memory of the store's bucket is
 //! prefetched first, the endpoint is matched meanwhile, and only then the bucket is read. A batch
@@ -61,7 +61,7 @@ pub fn decide(index: &Index, request: &Request<'_>) -> Decision {
 }
 
 /// Answers one request, and returns whether the answer used a grant whose use wasn't recorded
-/// lately. The use is then recorded.
+/// lately. The use is then recorded. So is every permitted call of a store or an application.
 pub fn decide_noting(
     index: &Index,
     request: &Request<'_>,
@@ -69,16 +69,23 @@ pub fn decide_noting(
 ) -> (Decision, bool) {
     if !Index::is_store_or_till_call(request) {
         let pending = index.start_person_check(request);
+        let home = pending.caller_key(request).map(|key| recent.calls().home(key));
+
         let (decision, usage) = index.decide_noting(request, &pending);
+        if let Some(home) = home {
+            index.note_call(home, request, pending.endpoint, decision);
+        }
         return (decision, is_new(usage, || recent.is_new(request, pending.trace())));
     }
 
-    // The endpoint is matched while the store's bucket is being fetched from memory.
+    // The endpoint is matched while the store's bucket and calls are being fetched from memory.
     let mut check = index.start_till_check(request);
+    let home = recent.calls().home(check.caller_key());
     check.prefetch();
     check.match_endpoint(request);
 
     let (decision, usage) = index.finish_noting(&check);
+    index.note_call(home, request, check.endpoint, decision);
     (decision, is_new(usage, || recent.is_new(request, check.trace())))
 }
 

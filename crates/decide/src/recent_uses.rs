@@ -18,7 +18,7 @@ use bailiwick_model::request::{Ask, Request, Subject};
 use foldhash::SharedSeed;
 use foldhash::fast::FoldHasher;
 
-use crate::index::Trace;
+use crate::index::{RecentCalls, Trace};
 
 /// Fingerprints in a bucket: a cache line. Fewer would push each other out long before the table is
 /// full.
@@ -34,7 +34,7 @@ const BUCKETS_FIRST: usize = 1 << 7;
 #[derive(Default)]
 struct Bucket([AtomicU64; WAYS]);
 
-/// A table of recently recorded uses.
+/// A table of recently recorded uses, and the calls that have not been collected yet.
 pub struct RecentUses {
     seed: SharedSeed,
     /// Buckets in use, minus one. The number doubles when an eighth of the slots' number has been
@@ -44,6 +44,7 @@ pub struct RecentUses {
     /// Uses recorded since then.
     noted: AtomicUsize,
     buckets: Box<[Bucket]>,
+    calls: RecentCalls,
 }
 
 impl std::fmt::Debug for RecentUses {
@@ -60,11 +61,19 @@ impl RecentUses {
             mask: AtomicUsize::new(BUCKETS_FIRST - 1),
             noted: AtomicUsize::new(0),
             buckets: (0..BUCKETS).map(|_| Bucket::default()).collect(),
+            calls: RecentCalls::default(),
         }
     }
 
-    /// Clears the table, so that every use counts as new again.
+    /// The permitted calls of stores and applications.
+    #[inline(always)]
+    pub fn calls(&self) -> &RecentCalls {
+        &self.calls
+    }
+
+    /// Clears the table, so that every use counts as new again. Uncollected calls stay.
     pub fn forget(&self) {
+        self.calls.start_minute();
         self.buckets
             .iter()
             .flat_map(|Bucket(ways)| ways)

@@ -353,7 +353,7 @@ impl<'a> Selected<'a> {
         }
     }
 
-    /// The reason for which the request is denied, or would be without observe mode.
+    /// The reason for which the request is denied, or would be if an observed group were enforced.
     pub fn denial(&self, decision: Decision) -> Option<DecisionReason> {
         match decision.verdict() {
             Verdict::Permit => decision.would_deny.map(DecisionReason::Access),

@@ -5,3 +5,4 @@ pub mod cell;
 pub mod path;
 pub mod platform;
 pub mod scopes;
+pub mod trial;

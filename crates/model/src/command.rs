@@ -105,7 +105,7 @@ pub enum Command {
         org: OrgCode,
         /// The new default; `None` clears it.
         group: Option<GroupRef>,
-        /// Calls that the group would deny are permitted and marked (AG-33).
+        /// Puts the group on trial instead (AG-33).
         #[serde(default)]
         observe: bool,
     },
@@ -218,7 +218,7 @@ pub enum Command {
         tills: Vec<(StoreCode, TillCode)>,
         /// The group; `None` removes the allocation.
         group: Option<GroupRef>,
-        /// Calls that the group would deny are permitted and marked (AG-33).
+        /// Puts the group on trial instead (AG-33).
         #[serde(default)]
         observe: bool,
     },

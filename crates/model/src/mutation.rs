@@ -27,6 +27,7 @@ use crate::schedule::{Failure, ScheduleId};
 use crate::sign_in::SignInCommand;
 use crate::state::State;
 use crate::temporary_places::Widening;
+use crate::trial::EndTrial;
 pub use entry_kind::EntryKind;
 pub use operation::{Approval, Edit, Nesting, Operation, Sender, Urgency};
 
@@ -72,6 +73,8 @@ pub enum Mutation {
     PlaceMembers { org: OrgCode, request: PlaceMembers },
     /// Changes which user groups the admins in a group may assign.
     MayAssign { org: OrgCode, request: EditMayAssign },
+    /// Enforces or drops the trial of an access group.
+    EndTrial { org: OrgCode, request: EndTrial },
     /// Schedules a change. The time zone is only displayed.
     Schedule { org: OrgCode, scheduled: Deferred, due: Tick, time_zone: Option<Arc<str>> },
     /// Cancels a pending schedule, or dismisses a failed one.

@@ -138,6 +138,8 @@ impl Object {
         match self {
             Self::Attachment(attachment) => attachment.value.min_version(),
             Self::User(user) if !user.more().sync.is_empty() => ClusterVersion::V6,
+            Self::Org(org) if org.default_trial.is_some() => ClusterVersion::V6,
+            Self::Store(store) if store.trial.is_some() => ClusterVersion::V6,
             Self::Credential(key) if key.kind.place().is_some() => ClusterVersion::V6,
             Self::Tombstone(tombstone) if tombstone.former_user.is_some() => ClusterVersion::V6,
             Self::Rule(_) | Self::Hours(_) => ClusterVersion::V4,

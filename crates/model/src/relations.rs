@@ -32,8 +32,10 @@ pub struct Relation {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub struct Terms {
     pub bounds: Bounds,
-    /// Whether an access group only observes, or a till is suspended.
+    /// Whether an access group leaves its stores open, or a till is suspended.
     pub is_inactive: bool,
+    /// Whether an access group is only on trial.
+    pub is_trial: bool,
     /// The version of a rule or of opening hours, every edit of which concerns its target.
     pub version: Option<Revision>,
 }
@@ -50,6 +52,11 @@ impl Relation {
 
     fn inactive_if(mut self, is_inactive: bool) -> Self {
         self.terms.is_inactive = is_inactive;
+        self
+    }
+
+    fn on_trial(mut self) -> Self {
+        self.terms.is_trial = true;
         self
     }
 
@@ -100,10 +107,12 @@ pub fn relations_of(object: &Object) -> Vec<Relation> {
         Object::Org(record) => {
             let default = record.default_group.clone().map(access_group);
             all.extend(default.map(|it| it.inactive_if(record.default_observe)));
+            all.extend(record.default_trial.clone().map(access_group).map(Relation::on_trial));
         }
         Object::Store(store) => {
             let allocated = store.group.clone().map(access_group);
             all.extend(allocated.map(|it| it.inactive_if(store.observe)));
+            all.extend(store.trial.clone().map(access_group).map(Relation::on_trial));
             all.extend(store.zone.clone().map(zone));
             all.extend(store.concept.clone().map(concept));
         }

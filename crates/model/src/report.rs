@@ -3,6 +3,7 @@
 pub mod abilities;
 pub mod actions;
 pub mod audit;
+pub mod calls;
 pub mod directories;
 pub mod entitlements;
 pub mod explain;
@@ -20,6 +21,7 @@ pub mod overview;
 pub mod reviews;
 pub mod rights;
 pub mod risk;
+pub mod suggest;
 pub mod usage;
 pub mod what_can;
 pub mod whoami;

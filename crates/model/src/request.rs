@@ -387,8 +387,8 @@ impl Reason {
 pub struct Decision {
     /// Why; the verdict follows from it.
     pub reason: Reason,
-    /// Set on a permit that a group in observe mode would have denied, and why it would have
-    /// (AG-33).
+    /// Set on a permit that the group on trial would have denied, and why it would have. At an open
+    /// store without a trial, it refers to the store's group (AG-33).
     #[serde(default)]
     pub would_deny: Option<Reason>,
     /// Obligations of a permit.

@@ -208,6 +208,8 @@ pub struct OrgState {
     pub group_applications: OrdMap<GroupId, OrdSet<ApplicationId>>,
     /// Derived: stores by explicit group.
     pub allocated: OrdMap<GroupId, OrdSet<StoreCode>>,
+    /// Derived: stores by their own trial.
+    pub on_trial: OrdMap<GroupId, OrdSet<StoreCode>>,
     /// Derived: stores by zone.
     pub zone_stores: OrdMap<ZoneCode, OrdSet<StoreCode>>,
     /// Derived: stores by concept.
@@ -274,6 +276,7 @@ impl OrgState {
             role_applications: OrdMap::new(),
             group_applications: OrdMap::new(),
             allocated: OrdMap::new(),
+            on_trial: OrdMap::new(),
             zone_stores: OrdMap::new(),
             concept_stores: OrdMap::new(),
             suspended_places: 0,
@@ -390,8 +393,8 @@ impl OrgState {
         self.issuers().iter().any(|issuer| matches!(issuer.subject, TokenSubject::Application(_)))
     }
 
-    /// Returns whether the group in force only observes: calls that it would deny are permitted and
-    /// marked (AG-33).
+    /// Returns whether the store is open to every call: those that the group in force would deny
+    /// are permitted and marked (AG-33). A trial does not make it so.
     pub fn observes(&self, store: &Store) -> bool {
         if store.group.is_some() { store.observe } else { self.org.default_observe }
     }

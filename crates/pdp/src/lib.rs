@@ -12,7 +12,7 @@ pub mod authzen;
 pub mod check;
 pub mod consistency;
 pub mod decision_log;
-pub mod deny_feed;
+pub mod denials;
 mod error;
 pub mod freshness;
 mod gateway;
@@ -34,7 +34,7 @@ use authn::jwks::KeySets;
 use authn::seen_certificates::SeenCertificates;
 use consistency::Reader;
 use decision_log::DecisionLog;
-use deny_feed::DenyFeed;
+use denials::Denials;
 use metrics::Metrics;
 use usage::UsageRecorder;
 
@@ -47,7 +47,7 @@ struct Inner {
     admission: Admission,
     key_sets: KeySets,
     decision_log: DecisionLog,
-    deny_feed: DenyFeed,
+    denials: Denials,
     seen_certificates: SeenCertificates,
     usage: UsageRecorder,
     metrics: Metrics,
@@ -69,7 +69,7 @@ impl Pdp {
             admission,
             key_sets,
             decision_log,
-            deny_feed: DenyFeed::default(),
+            denials: Denials::default(),
             seen_certificates: SeenCertificates::default(),
             usage: UsageRecorder::default(),
             metrics,
@@ -86,9 +86,9 @@ impl Pdp {
         &self.0.admission
     }
 
-    /// The calls that this process denied recently.
-    pub fn deny_feed(&self) -> &DenyFeed {
-        &self.0.deny_feed
+    /// The requests that this process has denied. The owner must collect them regularly.
+    pub fn denials(&self) -> &Denials {
+        &self.0.denials
     }
 
     /// The log of decisions, failed authentication and changes.

@@ -17,7 +17,7 @@ use prometheus_client::metrics::gauge::ConstGauge;
 use prometheus_client::registry::Registry;
 
 use crate::Pdp;
-use crate::deny_feed::denial_codes;
+use crate::denials::denial_codes;
 
 /// The upper bounds of the buckets for check latency, in microseconds.
 const LATENCY_BOUNDS_US: [u64; 12] =

@@ -24,7 +24,8 @@ pub fn urgently<F: Future>(query: F) -> impl Future<Output = F::Output> {
     URGENT.scope((), query)
 }
 
-fn is_urgent() -> bool {
+/// Whether the present task runs within [`urgently`].
+pub fn is_urgent() -> bool {
     URGENT.try_with(|_| ()).is_ok()
 }
 

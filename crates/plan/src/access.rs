@@ -12,3 +12,4 @@ pub(crate) mod platform;
 pub(crate) mod routes;
 pub(crate) mod rules;
 pub(crate) mod scopes;
+pub(crate) mod trials;

@@ -4,7 +4,7 @@ use bailiwick_model::command::Command;
 use bailiwick_model::mutation::{Mutation, Submission};
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 
-use super::access::{catalogue, controls, groups, hours, platform, rules, scopes};
+use super::access::{catalogue, controls, groups, hours, platform, rules, scopes, trials};
 use super::draft::Draft;
 use super::identity::{applications, credential_terms, credentials, issuers, provision, sign_ins};
 use super::staff::{
@@ -49,6 +49,7 @@ pub(super) fn plan(
         Mutation::Hours { org, place, request } => hours::plan(draft, org, place, request),
         Mutation::PlaceMembers { org, request } => placed_memberships::plan(draft, org, request),
         Mutation::MayAssign { org, request } => may_assign::plan(draft, org, request),
+        Mutation::EndTrial { org, request } => trials::end(draft, org, request),
         Mutation::Widen { org, request } => widening::plan(draft, org, request),
         Mutation::Reassign { org, request } => reassignment::plan(draft, org, request),
         Mutation::Schedule { org, scheduled, due, time_zone } => {

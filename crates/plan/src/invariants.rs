@@ -215,7 +215,7 @@ impl<'a> Transition<'a> {
         users::check_no_credentials(self.after, &self.new.org.org, &removed_users(changes))?;
 
         // The organisation must keep a usable default group, if it has one, and an active owner.
-        groups::check_allocatable(self.new, self.new.org.default_group.as_ref())?;
+        self.check_default(&self.new.org)?;
         if changes.iter().any(|change| may_lose_owner(self.after, change)) {
             users::check_has_owner(self.new)?;
         }
@@ -278,9 +278,7 @@ impl<'a> Transition<'a> {
     fn check_alone(self, change: &Delta) -> Result<(), Rejection> {
         match (&change.before, &change.after) {
             (_, Some(Object::Attachment(attachment))) => attachments::validate(self, attachment),
-            (_, Some(Object::Org(org))) => {
-                groups::check_allocatable(self.new, org.default_group.as_ref())
-            }
+            (_, Some(Object::Org(org))) => self.check_default(org),
             (before, Some(object)) => {
                 self.check_written(before.as_ref(), object)?;
                 rules::check_types(self.new, std::slice::from_ref(change))?;
@@ -363,6 +361,11 @@ impl<'a> Transition<'a> {
         }
     }
 
+    fn check_default(self, org: &Org) -> Result<(), Rejection> {
+        groups::check_allocatable(self.new, org.default_group.as_ref())?;
+        groups::check_allocatable(self.new, org.default_trial.as_ref())
+    }
+
     fn check_store(self, store: &Store) -> Result<(), Rejection> {
         if let Some(zone) = &store.zone
             && !self.new.zones.contains_key(zone)
@@ -376,6 +379,7 @@ impl<'a> Transition<'a> {
         }
 
         groups::check_allocatable(self.new, store.group.as_ref())?;
+        groups::check_allocatable(self.new, store.trial.as_ref())?;
         rows::validate_details(store)
     }
 

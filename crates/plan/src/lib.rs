@@ -57,6 +57,7 @@ pub use access::routes::is_instance;
 pub use collections::rebased;
 use draft::Draft;
 pub use events::ClusterEvent;
+pub use names::find_bundle;
 pub use rows::{RowFault, endpoint_id, faults};
 pub use staff::periods::{lifted_end, union as union_of_periods};
 pub use workflow::deferred::{Forecast, forecast, pending_resumptions, targets};
@@ -243,6 +244,7 @@ fn plan_with_origin(
             exclusions::check(state, &after, &plan.changes, now)?;
             access::conditions::check_new(state, &after, submission.mutation, &plan.changes)?;
             access::fallbacks::check(state, &after, submission.mutation, &plan.changes)?;
+            access::trials::check_not_opened(state, &after, submission.mutation, &plan.changes)?;
         }
         plan.after = Some(after);
     }

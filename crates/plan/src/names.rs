@@ -32,6 +32,16 @@ pub(super) struct Bundles<'a> {
     predefined: Vec<(&'a str, &'a str)>,
 }
 
+/// Finds the ID of a bundle by its ID or name, as commands do. `kind` is as in `state::SET`.
+pub fn find_bundle(
+    state: &State,
+    org: &OrgState,
+    kind: &'static str,
+    reference: &str,
+) -> Option<String> {
+    Bundles::new(state, org, kind).find(reference)
+}
+
 fn texts<'a, T: AsRef<str> + 'a>(ids: impl Iterator<Item = &'a T>) -> Vec<&'a str> {
     ids.map(AsRef::as_ref).collect()
 }

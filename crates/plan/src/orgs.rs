@@ -13,6 +13,7 @@ use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::place::{Bounds, Place};
 use bailiwick_model::state::State;
 
+use super::access::{groups, trials};
 use super::draft::Draft;
 use super::identity::credentials::{is_open_invitation, put_revoked};
 use super::org as org_of;
@@ -133,6 +134,7 @@ pub(super) fn create(
         default_group: None,
         meta: meta.clone(),
         default_observe: false,
+        default_trial: None,
     })));
 
     let vendor_meta = draft.new_meta_by(catalogue::VENDOR.into());
@@ -160,24 +162,25 @@ pub(super) fn edit(draft: &mut Draft<'_>, org: &OrgCode, name: &Name) -> Result<
 }
 
 /// Sets the org's default group. This is a single change, whatever the number of stores (AG-20).
+/// With `observe`, the group goes on trial instead (AG-33).
 pub(super) fn set_default(
     draft: &mut Draft<'_>,
     org: &OrgCode,
     group: Option<&GroupRef>,
     observe: bool,
 ) -> Result<(), Rejection> {
+    if let Some(group) = group.filter(|_| observe && !draft.state.replays_version_1()) {
+        return trials::start_as_default(draft, org, group);
+    }
+
     let state = org_of(draft.state, org)?;
-    let mut record = (*state.org).clone();
-    record.default_observe = observe && group.is_some();
-    record.default_group = match group {
-        Some(group) => {
-            let group = super::access::groups::find_allocatable(state, group)?;
-            draft.read(ObjectId::Group(org.clone(), group.id.clone()));
-            Some(group.id.clone())
-        }
-        None => None,
-    };
-    draft.put(Object::Org(Arc::new(record)));
+    let group = group.map(|group| groups::find_allocatable(state, group)).transpose()?;
+    if let Some(group) = group {
+        draft.read(ObjectId::Group(org.clone(), group.id.clone()));
+    }
+
+    let record = state.org.with_default(group.map(|group| group.id.clone()));
+    draft.put(Object::Org(Arc::new(Org { default_observe: observe && group.is_some(), ..record })));
     Ok(())
 }
 

@@ -99,6 +99,7 @@ fn new_store(draft: &Draft<'_>, org: &OrgCode, row: &StoreRow) -> Result<Store, 
         details: None,
         meta: draft.new_meta(),
         observe: false,
+        trial: None,
     })
 }
 

@@ -9,7 +9,7 @@ use bailiwick_model::object::*;
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::state::State;
 
-use super::access::limits;
+use super::access::{limits, trials};
 use super::draft::Draft;
 use super::objects::{
     check_unchanged, list_names, one_org, put, stores_ending_break_glass, warn_of_elapsed_bounds,
@@ -39,6 +39,9 @@ pub(super) fn apply(
     )?;
 
     super::places::time_zones::check_changes(draft.state, current, changes)?;
+    if !draft.state.replays_version_1() {
+        trials::check_file(changes)?;
+    }
 
     let created_tills = created_tills(changes);
     put(draft, changes, |removed| retires_id(removed, &created_tills));

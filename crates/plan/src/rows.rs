@@ -405,16 +405,18 @@ fn allocation_faults(org: &OrgState, rows: &[AllocationRow]) -> Vec<RowFault> {
     let mut seen = BTreeMap::new();
     for (index, row) in rows.iter().enumerate() {
         let exists = org.stores.contains_key(&row.store);
-        if faults.check_key(
-            (index, row, row.store.clone()),
-            &mut seen,
-            exists,
-            PutMode::Edit,
-            &kind,
-        ) && let Some(group) = &row.group
-            && let Err(rejection) = super::access::groups::find_allocatable(org, group)
+        let key = (index, row, row.store.clone());
+        if !faults.check_key(key, &mut seen, exists, PutMode::Edit, &kind) {
+            continue;
+        }
+
+        for (column, group) in [("access_group", row.group.as_ref()), ("trial", row.trial.value())]
         {
-            faults.add(index, "access_group", rejection.code, rejection.message.to_string());
+            if let Some(group) = group
+                && let Err(rejection) = super::access::groups::find_allocatable(org, group)
+            {
+                faults.add(index, column, rejection.code, rejection.message.to_string());
+            }
         }
     }
     faults.0

@@ -14,7 +14,7 @@ use bailiwick_model::mutation::{Mutation, Submission};
 use bailiwick_model::object::Delta;
 use bailiwick_model::state::State;
 
-use super::access::{action_tables, groups, hours, limits, rules};
+use super::access::{action_tables, groups, hours, limits, rules, trials};
 use super::identity::{
     applications, directories, follower_keys, followers, issuer_options, issuers, sign_in_risks,
     sign_ins,
@@ -89,6 +89,7 @@ fn of_changes(before: &State, after: &State, changes: &[Delta], actor: &Actor) -
     all.extend(groups::invalid_cell_warnings(org.old, org.new, changes));
     all.extend(groups::warn_of_cleared_default(org.old, org.new));
     all.extend(groups::warn_of_stores_without_group(after, org.new, changes));
+    all.extend(trials::warnings(org, changes));
     all.extend(sets::no_effect::warnings(org.new, changes, after.clock));
     all.extend(rules::widening::warnings(org, written, actor));
     all.extend(rules::warnings(org, written, actor));

@@ -17,7 +17,7 @@ pub use model::{
     directory, effects, erasure, exclusion, follower, group_sets, ids, intent, issuer, labels,
     modules, moment, mutation, name, object, outcome, path, people, permission, place, platform,
     proposal, provider_session, reach, reassignment, review, schedule, scopes, sign_in, state,
-    temporary_places, tree, version,
+    temporary_places, tree, trial, version,
 };
 pub use plan::execute;
 pub use report::{

@@ -1,4 +1,4 @@
-//! Advice on a policy: likely mistakes, and an access group derived from observed calls.
+//! Advice on a policy: likely mistakes, and an access group derived from a log of calls.
 
 use std::collections::BTreeMap;
 
@@ -70,7 +70,8 @@ fn suggest(snapshot: &Snapshot, request: SuggestRequest) -> Result<SuggestReply,
 
     let org = whole_org(snapshot, org)?;
     let endpoints = calls.iter().map(|(method, path, _)| (method.as_str(), path.as_str()));
-    let suggestion = bailiwick_policy::suggest::suggest(org, endpoints, narrow);
+    let index = &snapshot.read.view.index;
+    let suggestion = bailiwick_policy::suggest::suggest(index, org, endpoints, narrow);
 
     let mut reply = SuggestReply {
         grants: suggestion.grants,

@@ -7,6 +7,7 @@ use bailiwick_policy::authority::visibility::visible;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::credential::Principal;
 use bailiwick_policy::ids::{CredentialId, ObjectId, Revision, Tick};
+use bailiwick_policy::impact::Losses;
 use bailiwick_policy::mutation::EntryKind;
 use bailiwick_policy::object::Object;
 use bailiwick_policy::outcome::AuditRow;
@@ -18,7 +19,7 @@ use bailiwick_rpc::api::{At, PreviewReply, PreviewRequest, encode_command};
 use bailiwick_rpc::call::{DeferredPreviewReply, DeferredPreviewRequest, PreviewBasis};
 
 use crate::audit::{AuditLog, AuditPage, AuditSubject, Order};
-use crate::preview::{preview_digest, to_reply};
+use crate::preview::{Planned, add_usage, preview_digest, to_reply};
 use crate::{Context, Read, Snapshot};
 
 impl Read for DeferredPreviewRequest {
@@ -35,7 +36,12 @@ impl Read for DeferredPreviewRequest {
         }
 
         let approval = approval(&cx, &snapshot, &id, at).await?;
-        cx.run_blocking(move || pending(&snapshot, &id, approval)).await
+        let (mut reply, losses) =
+            cx.run_blocking(move || pending(&snapshot, &id, approval)).await?;
+        if let Some(losses) = losses {
+            add_usage(&cx, &mut reply.preview, losses).await?;
+        }
+        Ok(reply)
     }
 }
 
@@ -72,11 +78,12 @@ fn approve(id: &ObjectId) -> Option<Command> {
     Some(Command::Approve { org: org.clone(), proposal: *proposal })
 }
 
+/// Returns the reply, and its losses if their usage is still to be looked up.
 fn pending(
     snapshot: &Snapshot,
     id: &ObjectId,
     approval: Option<PreviewReply>,
-) -> Result<DeferredPreviewReply, Error> {
+) -> Result<(DeferredPreviewReply, Option<Vec<Losses>>), Error> {
     let state = snapshot.whole_state();
     let viewer = snapshot.viewer()?;
     let forecast = forecast(state, id, &viewer, snapshot.now);
@@ -90,17 +97,13 @@ fn pending(
             .is_some_and(|it| it.is_request);
         let time = forecast.as_ref().map_or(snapshot.now, |it| it.time);
         let actor = forecast.filter(|_| !is_request).map_or(viewer.credential, |it| it.actor);
-        return Ok(DeferredPreviewReply::new(
-            preview,
-            Some(basis(state, &actor, time)),
-            None,
-            None,
-        ));
+        let basis = basis(state, &actor, time);
+        return Ok((DeferredPreviewReply::new(preview, Some(basis), None, None), None));
     }
 
     let Some(forecast) = forecast else {
         let withheld = PreviewReply { revision: snapshot.revision(), ..PreviewReply::default() };
-        return Ok(DeferredPreviewReply::new(withheld, None, refusal, None));
+        return Ok((DeferredPreviewReply::new(withheld, None, refusal, None), None));
     };
     let basis = basis(state, &forecast.actor, forecast.time);
     let planned = of_forecast(state, &viewer, forecast);
@@ -108,8 +111,8 @@ fn pending(
     // The digest is the one that an approver will be shown.
     let scheduled = || Some(Command::clone(&state.get(id)?.record()?.as_schedule()?.command));
     let digest = preview_digest(state, approve(id).or_else(scheduled).as_slice(), &planned);
-    let (preview, _changes) = to_reply(snapshot, &viewer, planned, digest);
-    Ok(DeferredPreviewReply::new(preview, Some(basis), refusal, None))
+    let Planned { reply, losses, .. } = to_reply(snapshot, &viewer, planned, digest);
+    Ok((DeferredPreviewReply::new(reply, Some(basis), refusal, None), Some(losses)))
 }
 
 async fn finished(

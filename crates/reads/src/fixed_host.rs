@@ -3,20 +3,21 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bailiwick_pdp::Error;
 use bailiwick_pdp::consistency::ReadView;
+use bailiwick_pdp::{Error, denials};
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::decide::PolicyView;
-use bailiwick_policy::ids::{CredentialId, OrgCode, Revision, Tick};
+use bailiwick_policy::ids::{OrgCode, Revision, Tick};
 use bailiwick_policy::lint::Finding;
 use bailiwick_policy::report::fleet::Contacts;
 use bailiwick_policy::report::list::Item;
 use bailiwick_policy::state::{OrgState, State};
 use bailiwick_policy::usage::Used;
-use bailiwick_rpc::api::{At, DenialsReply, DenialsRequest, DirectoryRow, Traffic};
+use bailiwick_rpc::api::{At, DirectoryRow, Traffic};
 use bailiwick_rpc::call::Skipped;
 use futures::future::BoxFuture;
 
+use crate::calls::{NodeCalls, RecordsRequest};
 use crate::usage::MarksReply;
 use crate::{AuditJob, Host, Job, NodeInfo};
 
@@ -80,9 +81,8 @@ impl Host for FixedHost {
 
     fn denials(
         &self,
-        _: DenialsRequest,
-        _: Option<CredentialId>,
-    ) -> BoxFuture<'_, Result<Vec<DenialsReply>, Error>> {
+        _: denials::Query,
+    ) -> BoxFuture<'_, Result<(Vec<denials::Part>, Vec<u64>), Error>> {
         Box::pin(async move { needs_cluster() })
     }
 
@@ -92,6 +92,10 @@ impl Host for FixedHost {
         _: &'a [Used],
     ) -> BoxFuture<'a, Result<(Vec<MarksReply>, Vec<u64>), Error>> {
         Box::pin(async move { needs_cluster() })
+    }
+
+    fn calls(&self, _: RecordsRequest) -> BoxFuture<'_, Result<(Vec<NodeCalls>, Vec<u64>), Error>> {
+        Box::pin(async move { Ok((Vec::new(), Vec::new())) })
     }
 
     fn traffic(&self, _: Option<OrgCode>) -> BoxFuture<'_, Result<(Traffic, Vec<u64>), Error>> {

@@ -1,17 +1,19 @@
-//! Questions about the past: the revision that was current at a time, and the change that led to
-//! the current decision on a request.
+//! Questions about the past: the revision that was current at a time, and the changes that led to
+//! a past decision on a request and to the current one.
 
 use bailiwick_pdp::Error;
 use bailiwick_pdp::check::{Parsed, build_reply, normalize_action};
 use bailiwick_policy::authority::visibility::Viewer;
-use bailiwick_policy::decide::reason::DecisionReason;
-use bailiwick_policy::decide::request::Request;
+use bailiwick_policy::decide::evaluate::people::store_or_till;
+use bailiwick_policy::decide::request::{Request, Subject, Verdict};
 use bailiwick_policy::decide::{decide, evaluate};
 use bailiwick_policy::ids::{ObjectId, OrgCode, Revision, Tick};
 use bailiwick_policy::limits::REQUEST_AHEAD_MS;
 use bailiwick_policy::moment::moment;
+use bailiwick_policy::object::Delta;
 use bailiwick_policy::outcome::AuditRow;
-use bailiwick_policy::report::history::{Rewind, advances_clock, audit_part, in_effect};
+use bailiwick_policy::report::history::{Outcome, Rewind, advances_clock, audit_part, in_effect};
+use bailiwick_policy::report::overview::summarize_change;
 use bailiwick_policy::state::State;
 use bailiwick_rpc::api::*;
 
@@ -145,22 +147,72 @@ fn decision_history(
         ..DecisionHistoryReply::default()
     };
 
-    let denial_in = |state: &State| {
-        let decide = |request: &Request<'_>| evaluate::decide(state, request);
-        let target = parsed.target(state, || snapshot.now);
-        let selected = target.select(parsed.org, parsed.subject, decide);
-        selected.denial(decide(&selected.request))
+    let visible_part = |row| {
+        let mut row = audit_part(&viewer, state, restrict_to_org(row, &org)?)?;
+        row.changes.sort_by_cached_key(|change| relevance(change, &selected.request));
+        Some(row)
     };
-    match find_change(audit, state, &org, &denial_in, request.since)? {
+
+    match find_change(audit, snapshot, &org, &parsed, request.since)? {
         Search::Found(row) => {
             reply.changed_at = Some(row.revision);
             reply.is_time_limit = advances_clock(&row).is_some();
-            reply.entry = visible_entry(&viewer, state, &org, row);
+            reply.entry = visible_part(row).map(|row| abridged_entry(&row, state));
         }
         Search::Truncated => reply.is_truncated = true,
         Search::Unchanged => {}
     }
+
+    let decision = past_decision(&past, &parsed)?;
+    let mut origin = DecisionOrigin { decision, ..DecisionOrigin::default() };
+    if let Search::Found(row) = find_change(audit, &past, &org, &parsed, Revision(0))? {
+        origin.changed_at = Some(row.revision);
+        origin.is_time_limit = advances_clock(&row).is_some();
+        origin.change = visible_part(row).and_then(|mut row| {
+            row.changes.retain(|change| relevance(change, &selected.request) != Relevance::Other);
+            summarize_change(state, &viewer, &org, row)
+        });
+    }
+    reply.origin = Some(origin);
     Ok(reply)
+}
+
+fn past_decision(past: &Snapshot, parsed: &Parsed<'_>) -> Result<CheckReply, Error> {
+    let state = past.whole_state();
+    let decide = |request: &Request<'_>| decide(&past.read.view.index, request);
+
+    let target = parsed.target(state, || past.now);
+    let selected = target.select(parsed.org, parsed.subject, decide);
+    Ok(build_reply(&past.viewer()?, decide(&selected.request), &past.read, state, &selected))
+}
+
+/// What a change has to do with a request, the closest first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Relevance {
+    /// It changes the subject, the subject's store or the store of the request.
+    Own,
+    /// It changes something that subjects share, such as an access group.
+    Shared,
+    /// It changes another store, till, user or application.
+    Other,
+}
+
+fn relevance(change: &Delta, request: &Request<'_>) -> Relevance {
+    let place = request.context.place.and_then(store_or_till);
+    let mut sites = place.into_iter().chain([request.subject]).filter_map(evaluate::codes);
+
+    let is_own = match change.id().map(ObjectId::subject) {
+        Some(ObjectId::Store(_, code) | ObjectId::Override(_, code)) => {
+            sites.any(|(store, _)| store == code.as_str())
+        }
+        Some(ObjectId::Till(_, store, till)) => {
+            sites.any(|site| site == (store.as_str(), Some(till.as_str())))
+        }
+        Some(ObjectId::User(_, id)) => request.subject == Subject::User(id.as_str()),
+        Some(ObjectId::Application(_, id)) => request.subject == Subject::Application(id.as_str()),
+        _shared => return Relevance::Shared,
+    };
+    if is_own { Relevance::Own } else { Relevance::Other }
 }
 
 fn parse<'a>(
@@ -186,17 +238,26 @@ enum Search {
     Truncated,
 }
 
-/// Finds the last entry after `since` that changed the outcome of a request.
+/// Finds the last entry after `since`, and up to a snapshot, that changed the outcome of a request.
 fn find_change(
     audit: &dyn AuditLog,
-    state: &State,
+    snapshot: &Snapshot,
     org: &OrgCode,
-    denial: &dyn Fn(&State) -> Option<DecisionReason>,
+    parsed: &Parsed<'_>,
     since: Revision,
 ) -> Result<Search, Error> {
+    let outcome_in = |state: &State| -> Outcome {
+        let decide = |request: &Request<'_>| evaluate::decide(state, request);
+        let target = parsed.target(state, || snapshot.now);
+        let selected = target.select(parsed.org, parsed.subject, decide);
+        let decision = decide(&selected.request);
+        (selected.denial(decision), decision.verdict() == Verdict::Permit)
+    };
+
+    let state = snapshot.whole_state();
     let subjects = deciding_subjects(org);
     let page = AuditPage { from: state.revision, order: Order::Down, max: SEARCHED_ENTRIES + 1 };
-    let mut rewind = Rewind::new(state, denial);
+    let mut rewind = Rewind::new(state, &outcome_in);
 
     let mut read = 0;
     for row in audit.about(&subjects, page)? {
@@ -217,13 +278,7 @@ fn find_change(
     Ok(if is_compacted { Search::Truncated } else { Search::Unchanged })
 }
 
-fn visible_entry(
-    viewer: &Viewer,
-    state: &State,
-    org: &OrgCode,
-    row: AuditRow,
-) -> Option<AuditEntry> {
-    let row = audit_part(viewer, state, restrict_to_org(row, org)?)?;
+fn abridged_entry(row: &AuditRow, state: &State) -> AuditEntry {
     let changes = row.changes.iter().take(LISTED_CHANGES).cloned().map(redact::secrets).collect();
-    Some(AuditEntry { changes, ..AuditEntry::from_row(&row, state) })
+    AuditEntry { changes, ..AuditEntry::from_row(row, state) }
 }

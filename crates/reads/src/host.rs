@@ -2,22 +2,23 @@
 
 use std::sync::Arc;
 
-use bailiwick_pdp::Error;
 use bailiwick_pdp::consistency::ReadView;
+use bailiwick_pdp::{Error, denials};
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::decide::reason::DecisionReason;
-use bailiwick_policy::ids::{CredentialId, OrgCode, Revision, Tick};
+use bailiwick_policy::ids::{OrgCode, Revision, Tick};
 use bailiwick_policy::lint::Finding;
 use bailiwick_policy::report::fleet::Contacts;
 use bailiwick_policy::report::list::Item;
 use bailiwick_policy::state::{OrgState, State};
 use bailiwick_policy::usage::Used;
-use bailiwick_rpc::api::{At, DenialsReply, DenialsRequest, DirectoryRow, Traffic};
+use bailiwick_rpc::api::{At, DirectoryRow, Traffic};
 use bailiwick_rpc::call::Skipped;
 use futures::future::BoxFuture;
 
 use crate::audit::AuditLog;
+use crate::calls::{NodeCalls, RecordsRequest};
 use crate::matrix::LayoutCache;
 use crate::usage::MarksReply;
 
@@ -67,13 +68,8 @@ pub trait Host: Send + Sync + 'static {
     /// Runs a job that reads the audit log to its end, on a thread that may block.
     fn run_with_audit(&self, job: AuditJob) -> BoxFuture<'_, Result<(), Error>>;
 
-    /// The recent denials of each node. With `seen_by`, a node may omit the rows that are hidden
-    /// from this credential.
-    fn denials(
-        &self,
-        request: DenialsRequest,
-        seen_by: Option<CredentialId>,
-    ) -> BoxFuture<'_, Result<Vec<DenialsReply>, Error>>;
+    /// Each node's matching denials. A node may include some that `seen_by` does not see.
+    fn denials(&self, query: denials::Query) -> BoxFuture<'_, Collected<Vec<denials::Part>>>;
 
     /// What each node knows about the use of some grants.
     fn marks<'a>(
@@ -81,6 +77,9 @@ pub trait Host: Send + Sync + 'static {
         org: &'a OrgCode,
         grants: &'a [Used],
     ) -> BoxFuture<'a, Collected<Vec<MarksReply>>>;
+
+    /// The calls that each node has recorded. Use [`crate::calls::collect`], which merges them.
+    fn calls(&self, request: RecordsRequest) -> BoxFuture<'_, Collected<Vec<NodeCalls>>>;
 
     /// The recent checks on all nodes, of one organisation or of all.
     fn traffic(&self, org: Option<OrgCode>) -> BoxFuture<'_, Collected<Traffic>>;

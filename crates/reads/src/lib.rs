@@ -13,6 +13,7 @@ mod attachments;
 pub mod audit;
 pub mod browse;
 mod built_ins;
+pub mod calls;
 mod context;
 mod deferred;
 mod denials;
@@ -38,6 +39,7 @@ mod rows;
 mod rules;
 mod schedules;
 mod subjects;
+mod suggest;
 mod tenures;
 mod test_checks;
 #[cfg(test)]

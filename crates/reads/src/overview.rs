@@ -8,13 +8,11 @@ use bailiwick_policy::report::overview::{ChangeSummary, LISTED, overview, summar
 use bailiwick_policy::report::zone_groups::zone_groups;
 use bailiwick_policy::sign_in::is_sign_in_entry;
 use bailiwick_rpc::api::AUDIT_PAGE_MAX;
-use bailiwick_rpc::api::{
-    At, DenialsRequest, DeniedSubject, OverviewPart, OverviewReply, OverviewRequest,
-};
+use bailiwick_rpc::api::{At, OverviewPart, OverviewReply, OverviewRequest};
 use bailiwick_rpc::call::{SummariesRequest, ZoneGroupsReply, ZoneGroupsRequest};
 
 use crate::audit::{AuditLog, AuditPage, Order, restrict_to_org, subjects_of, weight};
-use crate::{Callers, Context, Cost, Read, Snapshot};
+use crate::{Callers, Context, Cost, Read, Snapshot, denials};
 
 /// The weight of the audit log entries that are searched for the latest changes.
 const SEARCHED_WEIGHT: usize = 500;
@@ -73,18 +71,16 @@ async fn summary(cx: Context, org: Option<OrgCode>, at: At) -> Result<OverviewRe
     };
 
     let revision = view.revision;
-    let enforced =
-        DenialsRequest { org: Some(org.clone()), observed: Some(false), ..Default::default() };
+    let (most_denied, silent) = denials::most_denied(&cx, &org).await?;
     let changes = cx.read_audit(move |audit| latest_changes(audit, &view, &viewer, &org)).await?;
-    let denials = enforced.serve(cx).await?;
 
     Ok(OverviewReply {
         revision,
         summary: Some(summary),
         changes,
-        most_denied: DeniedSubject::most_frequent(&denials.rows),
+        most_denied,
         traffic: None,
-        silent: denials.silent,
+        silent,
     })
 }
 

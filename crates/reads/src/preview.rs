@@ -1,8 +1,11 @@
 //! Dry runs: what commands would change, and which rows of an import are invalid.
 
+mod usage;
+
 use bailiwick_pdp::Error;
 use bailiwick_policy::authority::visibility::{Viewer, reduced, visible};
 use bailiwick_policy::command::{Actor, Command};
+use bailiwick_policy::impact::Losses;
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::Delta;
 use bailiwick_policy::plan;
@@ -10,9 +13,11 @@ use bailiwick_policy::preview::{Preview, effective_command};
 use bailiwick_policy::state::State;
 use bailiwick_rpc::api::*;
 use bailiwick_rpc::call::{FaultsReply, FaultsRequest};
+use futures::future::try_join;
 use serde_bytes::ByteBuf;
 use sha2::{Digest, Sha256};
 
+pub(crate) use self::usage::add_usage;
 use crate::audit::AuditLog;
 use crate::outcome::rejection_body;
 use crate::{Context, Read, Snapshot, abridge, delivery, erasure, redact};
@@ -20,6 +25,14 @@ use crate::{Context, Read, Snapshot, abridge, delivery, erasure, redact};
 /// Maximum number of changed objects that a preview lists. The rest are only counted.
 // limits.md: requests
 const CHANGES_LISTED: usize = 200;
+
+/// A reply that still lacks what only other nodes know, and what is needed to ask them.
+pub(crate) struct Planned {
+    pub reply: PreviewReply,
+    /// All planned changes, including those that the reply omits.
+    pub changes: Vec<Delta>,
+    pub losses: Vec<Losses>,
+}
 
 impl Read for PreviewRequest {
     fn previewed_commands(&self) -> &[ByteBuf] {
@@ -41,11 +54,12 @@ impl Read for PreviewRequest {
         let snapshot = cx.snapshot(&at).await?;
         let state = snapshot.whole_state().clone();
         let with_impact = !self.without_impact;
-        let (mut reply, changes) =
+        let Planned { mut reply, changes, losses } =
             cx.read_audit(move |audit| preview(&snapshot, audit, self)).await?;
         if with_impact && reply.rejected.is_none() {
             let takes_access = reply.impact.takes_access();
-            let warning = delivery::preview_warning(&cx, state, changes, takes_access).await?;
+            let warning = delivery::preview_warning(&cx, state, changes, takes_access);
+            let (warning, ()) = try_join(warning, add_usage(&cx, &mut reply, losses)).await?;
             reply.warnings.extend(warning);
         }
         Ok(reply)
@@ -87,12 +101,11 @@ pub fn row_faults(state: &State, command: &Command) -> Vec<RowFault> {
     plan::faults(state, command).into_iter().map(to_wire).collect()
 }
 
-/// Returns the reply, and all planned changes.
 fn preview(
     snapshot: &Snapshot,
     audit: &dyn AuditLog,
     request: PreviewRequest,
-) -> Result<(PreviewReply, Vec<Delta>), Error> {
+) -> Result<Planned, Error> {
     let state = snapshot.whole_state();
     let viewer = &snapshot.viewer()?;
     let with_impact = !request.without_impact;
@@ -119,19 +132,20 @@ fn preview(
     Ok(to_reply(snapshot, viewer, planned, digest))
 }
 
-/// Returns the reply with what the viewer may see of a preview, and all planned changes.
+/// Returns the reply with what the viewer may see of a preview.
 pub(crate) fn to_reply(
     snapshot: &Snapshot,
     viewer: &Viewer,
     mut planned: Preview,
     digest: String,
-) -> (PreviewReply, Vec<Delta>) {
+) -> Planned {
     let state = snapshot.whole_state();
     // Only a preview with an impact has a digest.
     let is_assessed = planned.rejected.is_none() && !digest.is_empty();
     let risk =
         is_assessed.then(|| planned.hazards.risk(&planned.impact, |id| visible(viewer, state, id)));
 
+    let losses = planned.losses(viewer, state);
     let changes = planned.redact(viewer, state, CHANGES_LISTED);
     let mut reply = PreviewReply {
         revision: snapshot.revision(),
@@ -143,10 +157,11 @@ pub(crate) fn to_reply(
         reads: planned.reads,
         warnings: planned.warnings.iter().map(ToString::to_string).collect(),
         risk,
+        usage: None,
     };
 
     abridge::preview(&mut reply);
-    (reply, changes)
+    Planned { reply, changes, losses }
 }
 
 /// The digest of some commands and their whole impact, including what the examples omit. A change
@@ -156,7 +171,7 @@ pub fn preview_digest(state: &State, commands: &[Command], preview: &Preview) ->
         commands.iter().map(|command| effective_command(state, command)).collect();
     // Encoding plain data cannot fail. If it did, the empty digest would conflict rather than
     // match.
-    let Ok(bytes) = rmp_serde::to_vec_named(&(commands, &preview.impact)) else {
+    let Ok(bytes) = rmp_serde::to_vec_named(&(commands, preview.impact.for_digest())) else {
         return String::new();
     };
     hex::encode(Sha256::new().chain_update(bytes).chain_update(preview.impact.omitted).finalize())

@@ -2,8 +2,12 @@
 
 use bailiwick_pdp::Error;
 use bailiwick_pdp::usage::MINUTE_MS;
+use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::ids::{ObjectId, OrgCode, Tick};
+use bailiwick_policy::name::abbreviate;
 use bailiwick_policy::object::{Cluster, Delta, Object};
+use bailiwick_policy::report::names::describe_ambiguity;
+use bailiwick_policy::state::{OrgState, State};
 use bailiwick_policy::usage::{self, Used};
 use bailiwick_rpc::api::*;
 use serde::{Deserialize, Serialize};
@@ -43,8 +47,10 @@ async fn report(cx: Context, request: UsageRequest) -> Result<UsageReply, Error>
     let list = {
         let view = view.clone();
         let org = org.clone();
+        let viewer = cx.viewer().clone();
         move || {
             let org = view.state.orgs.get(&org).ok_or_else(|| Error::org_not_found(&org))?;
+            let of = of.map(|object| resolve(&view.state, org, &viewer, &object)).transpose()?;
             Ok(usage::listed(&view.state, org, of.as_deref(), cursor.as_deref(), scan))
         }
     };
@@ -63,6 +69,24 @@ async fn report(cx: Context, request: UsageRequest) -> Result<UsageReply, Error>
     let mut windows: Vec<UsageWindow> = replies.into_iter().map(|reply| reply.window).collect();
     windows.sort_by_key(|window| window.node);
     Ok(UsageReply { rows, next, windows, silent, since, revision: view.revision })
+}
+
+/// The one object that `KIND:NAME` means, as `KIND:ID`.
+fn resolve(state: &State, org: &OrgState, viewer: &Viewer, object: &str) -> Result<String, Error> {
+    let mut meanings = usage::meanings(state, org, viewer, object);
+    if meanings.len() > 1 {
+        return Err(Error::BadRequest(describe_ambiguity(object, &meanings)));
+    }
+
+    meanings.pop().ok_or_else(|| {
+        let (kind, name) = object.split_once(':').unwrap_or_default();
+        Error::NotFound(format!(
+            "{} `{}` not found in organisation `{}`: check its ID or name",
+            kind.replace('-', " "),
+            abbreviate(name),
+            org.org.org
+        ))
+    })
 }
 
 /// What the nodes know about the use of some grants.
@@ -84,6 +108,14 @@ impl Marks {
 
 /// Asks every node for its marks. The caller has already been authorized to see these grants.
 pub(super) async fn collect(cx: &Context, org: &OrgCode, grants: &[Used]) -> Result<Marks, Error> {
+    let removed = last_node_removal(cx).await?;
+    let (replies, silent) = cx.marks(org, grants).await?;
+    let since = replies.iter().map(|reply| reply.window.since).fold(removed, Tick::max);
+    Ok(Marks { replies, silent, since })
+}
+
+/// When a node was last removed, and its records with it. Zero if none was.
+pub(super) async fn last_node_removal(cx: &Context) -> Result<Tick, Error> {
     let latest = AuditPage { from: cx.latest().revision, order: Order::Down, max: BATCH_ROWS };
     let subjects = [AuditSubject::Object(ObjectId::Cluster)];
     let rows: Vec<_> =
@@ -95,10 +127,7 @@ pub(super) async fn collect(cx: &Context, org: &OrgCode, grants: &[Used]) -> Res
             .await?
             .map_or(removed, |start| pruned_removal(cx.latest().state.cluster.as_deref(), start));
     }
-
-    let (replies, silent) = cx.marks(org, grants).await?;
-    let since = replies.iter().map(|reply| reply.window.since).fold(removed, Tick::max);
-    Ok(Marks { replies, silent, since })
+    Ok(removed)
 }
 
 /// The first and the last use of each of the requested grants, on any node.

@@ -84,11 +84,13 @@ impl UnusedBuiltIns {
         let of_applications = org.applications.values().filter_map(|it| it.group.as_ref());
         let running = org.overrides.values().filter(|it| visibility.sees_store(&it.store));
         let restored_later = running.filter_map(|it| it.before.as_ref()).map(|(group, _)| group);
-        let named = of_applications.chain(restored_later).chain(&org.org.default_group);
+        let of_default = org.org.default_group.iter().chain(&org.org.default_trial);
+        let named = of_applications.chain(restored_later).chain(of_default);
         self.mark(Kind::AccessGroup, named.map(|id| id.as_str()));
 
         for group in org.groups.values() {
-            let mut stores = org.allocated.get(&group.id).into_iter().flatten();
+            let sets = [org.allocated.get(&group.id), org.on_trial.get(&group.id)];
+            let mut stores = sets.into_iter().flatten().flatten();
             if !self.contains(Kind::AccessGroup, group.id.as_str())
                 || stores.any(|store| visibility.sees_store(store))
             {

@@ -57,7 +57,7 @@ pub struct Terms {
     /// The places; empty if places don't matter.
     pub places: BTreeSet<Place>,
     pub bounds: Bounds,
-    /// The obligations of a call, `observed` if it is only permitted because the group observes,
+    /// The obligations of a call, `observed` if it is only permitted because the store is open,
     /// and how a navigation node opens.
     pub words: BTreeSet<&'static str>,
 }

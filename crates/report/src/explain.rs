@@ -8,11 +8,12 @@ use bailiwick_decide::evaluate::people::{Principal, places_of};
 use bailiwick_decide::evaluate::{MatchedEndpoint, Trace, evaluate};
 use bailiwick_model::access::{Class, Level, Levels};
 use bailiwick_model::cell::Cell;
+use bailiwick_model::object::Group;
 use bailiwick_model::reach::Reach;
 use bailiwick_model::report::explain::prose;
 pub use bailiwick_model::report::explain::{Explanation, Miss, Remedy, Step, Way};
 use bailiwick_model::request::{Ask, Decision, Obligations, Reason, Request, Verdict};
-use bailiwick_model::state::State;
+use bailiwick_model::state::{OrgState, State};
 
 mod action;
 mod assign;
@@ -135,19 +136,11 @@ fn steps(request: &Request<'_>, reason: Reason, trace: &Trace<'_>) -> Vec<Step> 
             via,
             observe,
         });
-        if let Some((endpoint, resource)) = trace.endpoint.and_then(|endpoint| endpoint.mapped(org))
-        {
-            let Cell { held, needed, admitted } = Cell::for_endpoint(group, (endpoint, resource));
-            let narrow = group.cell(resource, endpoint.class).and_then(|cell| cell.narrow.clone());
-            steps.push(Step::Cell {
-                resource: resource.clone(),
-                class: endpoint.class,
-                held,
-                needed,
-                narrow,
-                left_out: !admitted,
-            });
-        }
+        steps.extend(cell(org, group, trace));
+    }
+    if let Some(group) = trace.trial {
+        steps.push(Step::Trial { group: group.id.clone(), name: group.name.as_str().into() });
+        steps.extend(cell(org, group, trace));
     }
 
     steps.extend(trace.place.as_ref().map(|place| {
@@ -162,6 +155,20 @@ fn steps(request: &Request<'_>, reason: Reason, trace: &Trace<'_>) -> Vec<Step> 
         always: outcomes.always,
     }));
     steps
+}
+
+/// A group's cell for the endpoint of a trace, if that has a resource.
+fn cell(org: &OrgState, group: &Group, trace: &Trace<'_>) -> Option<Step> {
+    let (endpoint, resource) = trace.endpoint?.mapped(org)?;
+    let Cell { held, needed, admitted } = Cell::for_endpoint(group, (endpoint, resource));
+    Some(Step::Cell {
+        resource: resource.clone(),
+        class: endpoint.class,
+        held,
+        needed,
+        narrow: group.cell(resource, endpoint.class).and_then(|cell| cell.narrow.clone()),
+        left_out: !admitted,
+    })
 }
 
 fn subject(principal: Principal<'_>, reason: Reason) -> Option<Step> {

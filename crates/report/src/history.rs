@@ -65,14 +65,17 @@ pub fn advances_clock(row: &AuditRow) -> Option<Tick> {
 /// Undoes audit log entries, newest first, to find the one that led to the current decision.
 pub struct Rewind<'a> {
     state: State,
-    denial: &'a dyn Fn(&State) -> Option<DecisionReason>,
-    current: Option<DecisionReason>,
+    outcome: &'a dyn Fn(&State) -> Outcome,
+    current: Outcome,
 }
 
+/// The reason for which a request is denied or would be, and whether it is permitted.
+pub type Outcome = (Option<DecisionReason>, bool);
+
 impl<'a> Rewind<'a> {
-    /// `denial` returns the reason for which a state denies the request, if it does.
-    pub fn new(state: &State, denial: &'a dyn Fn(&State) -> Option<DecisionReason>) -> Self {
-        Self { state: state.clone(), denial, current: denial(state) }
+    /// `outcome` decides the request in a state.
+    pub fn new(state: &State, outcome: &'a dyn Fn(&State) -> Outcome) -> Self {
+        Self { state: state.clone(), outcome, current: outcome(state) }
     }
 
     /// Undoes an entry. Returns whether the request had another outcome before it.
@@ -80,7 +83,7 @@ impl<'a> Rewind<'a> {
         for change in row.changes.iter().rev() {
             self.state.apply(&change.inverse());
         }
-        (self.denial)(&self.state) != self.current
+        (self.outcome)(&self.state) != self.current
     }
 }
 

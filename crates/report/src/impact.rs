@@ -12,6 +12,8 @@
 //! that a list no longer shows (`own_lists`), and a zone or concept that a permit replaces with its
 //! open stores (`moves`). A preview warns of them instead (`notes`).
 //!
+//! Whether the losses are in use is no part of an impact. `losses` finds that out for a preview.
+//!
 //! Rules are compared as if a store could be open or closed at any time, so a rule with `store is
 //! open` is a gain even at a store that has no opening hours yet. Likewise, the grant of an
 //! endpoint counts even if other templates take all of its calls.
@@ -23,12 +25,14 @@ use std::sync::Arc;
 use bailiwick_model::ids::*;
 use bailiwick_model::limits::EXAMPLES_MAX;
 use bailiwick_model::object::{Delta, Org};
-pub use bailiwick_model::report::impact::{Impact, ImpactRow, PeopleRow, PlacesRow};
+pub use bailiwick_model::report::impact::usage::{Evidence, Loss, LossUsage, Status};
+pub use bailiwick_model::report::impact::{Impact, ImpactRow, PeopleRow, PlacesRow, ResourcePart};
 pub use bailiwick_model::report::wording::{among, counted, stores_and_tills};
 use bailiwick_model::state::{OrgState, State};
 use sha2::{Digest, Sha256};
 
 pub(super) use covering::places_covering;
+pub use losses::{Compared, Losses, Marks};
 use notes::Notes;
 pub use notes::is_uncounted_loss;
 pub use relevance::{Relevance, RelevantExamples};
@@ -40,6 +44,7 @@ mod covering;
 mod difference;
 mod excess;
 mod hours;
+mod losses;
 mod moves;
 mod notes;
 mod own_lists;
@@ -102,10 +107,23 @@ pub(super) fn impact_with_notes(
     after: &State,
     changes: &[Delta],
 ) -> (Impact, Notes) {
+    let mut builder = ImpactBuilder::default();
+    for_each_org(before, after, changes, |before, after, changes| {
+        builder.add_org(before, after, changes);
+    });
+    builder.finish()
+}
+
+/// Visits both sides of each org that some changes affect, with the changes that concern it.
+fn for_each_org(
+    before: &State,
+    after: &State,
+    changes: &[Delta],
+    mut visit: impl FnMut(&Side<'_>, &Side<'_>, &[&Delta]),
+) {
     let orgs = affected_orgs(after, changes);
     let has_several_orgs = orgs.len() > 1;
 
-    let mut builder = ImpactBuilder::default();
     for org in orgs {
         let [old, new] = [before, after].map(|state| state.orgs.get(org).map(|org| &**org));
         let Some(absent) = old.or(new).map(absent_org) else { continue };
@@ -115,9 +133,8 @@ pub(super) fn impact_with_notes(
         let after = Side { state: after, org: new.unwrap_or(&absent), code };
         let changes: Vec<&Delta> =
             changes.iter().filter(|change| change.org().is_none_or(|code| code == org)).collect();
-        builder.add_org(&before, &after, &changes);
+        visit(&before, &after, &changes);
     }
-    builder.finish()
 }
 
 /// Returns the orgs that the changes name. The platform's catalogue and the clock affect every org.

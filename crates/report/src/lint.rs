@@ -101,7 +101,7 @@ codes! {
         DefaultMissing = "default_missing",
         /// A zone or a concept is suspended, and all stores below it are closed.
         PlaceSuspended = "place_suspended",
-        /// Groups only observe, so what they would deny is permitted.
+        /// Stores are open: what their groups would deny is permitted.
         Observing = "observing",
         /// A permission set's name doesn't fit what the set grants.
         NameLies = "name_lies",
@@ -554,7 +554,7 @@ fn groups(org: &OrgState, unused: &UnusedBuiltIns) -> Vec<Finding> {
     found
 }
 
-/// Reports stores in observe mode, and a default group that is missing or grants everything.
+/// Reports open stores, and a default group that is missing or grants everything.
 fn of_allocations(org: &OrgState) -> Vec<Finding> {
     let mut found = Vec::new();
     let observing: u64 = org
@@ -569,8 +569,9 @@ fn of_allocations(org: &OrgState) -> Vec<Finding> {
             LintCode::Observing,
             place.clone(),
             format!(
-                "{observing} stores are in observe mode: requests that their group would deny \
-                 are permitted"
+                "requests that their group would deny are permitted at {}: select them with \
+                 `trial:open`, and enforce or allocate a group",
+                counted(observing, "open store")
             ),
         ));
     }
@@ -599,7 +600,8 @@ fn of_allocations(org: &OrgState) -> Vec<Finding> {
         found.push(finding(
             LintCode::Observing,
             place,
-            "the default group is in observe mode: requests that it would deny are permitted",
+            "the default group is not enforced, so the stores that inherit it are open: requests \
+             that it would deny are permitted",
         ));
     }
     found

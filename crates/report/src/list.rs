@@ -10,7 +10,9 @@ use bailiwick_model::ids::*;
 use bailiwick_model::limits::PAGE_ROWS_MAX;
 use bailiwick_model::name::{fold, has_words, search_form};
 use bailiwick_model::object::*;
-pub use bailiwick_model::report::list::{Anchor, GroupFilter, Item, List, ListQuery, Window};
+pub use bailiwick_model::report::list::{
+    Anchor, GroupFilter, GroupTrial, Item, List, ListQuery, Window,
+};
 use bailiwick_model::state::{OrgState, State};
 use imbl::OrdSet;
 

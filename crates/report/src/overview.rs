@@ -26,6 +26,7 @@ pub use bailiwick_model::report::overview::{
 use bailiwick_model::state::{OrgState, State};
 
 use crate::reviews::open_reviews;
+use crate::trials;
 use names::Names;
 pub use notices::notices;
 pub use schedules::schedules;
@@ -54,6 +55,7 @@ pub fn overview(state: &State, viewer: &Viewer, code: &OrgCode, now: Tick) -> Op
         users: count_users(&visibility, org),
         applications: count_applications(state, viewer, org),
         groups: group_shares(shown, &by_group),
+        trials: trial_shares(&visibility, org, shown),
         suspended_places: suspended_places(&visibility, org, shown),
         break_glass: expiring::break_glass(&visibility, &names),
         expiring: expiring::within_period(state, viewer, &names, now),
@@ -158,6 +160,27 @@ fn group_shares(shown: &OrgState, by_group: &StoresByGroup<'_>) -> Listed<GroupS
             stores: stores_of(Some(&group.id)) + inherited,
             is_default,
         });
+    }
+    shares.sort_by_key(|share| Reverse(share.stores));
+    shares.into()
+}
+
+fn trial_shares(
+    visibility: &Visibility<'_>,
+    org: &OrgState,
+    shown: &OrgState,
+) -> Listed<GroupShare> {
+    let mut shares = Vec::new();
+    for group in shown.groups.values() {
+        let trial = trials::of_group(visibility, org, &group.id);
+        if trial.stores > 0 || trial.default {
+            shares.push(GroupShare {
+                id: group.id.clone(),
+                name: group.name.to_string(),
+                stores: trial.stores,
+                is_default: trial.default,
+            });
+        }
     }
     shares.sort_by_key(|share| Reverse(share.stores));
     shares.into()

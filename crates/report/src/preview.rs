@@ -21,7 +21,7 @@ use bailiwick_model::temporary_places::has_time_left;
 use bailiwick_plan::{Forecast, Plan, plan, plan_outcome};
 
 use crate::cancel;
-use crate::impact::{RelevantExamples, impact_with_notes};
+use crate::impact::{Compared, Losses, RelevantExamples, impact_with_notes};
 use crate::overview::schedules;
 use crate::risk::Hazards;
 pub use redaction::shows_example;
@@ -38,6 +38,8 @@ pub struct Preview {
     pub impact: Impact,
     /// The examples to add to those of the impact, once its digest is computed.
     pub examples: RelevantExamples,
+    /// The source of [`Self::losses`]. `None` if nobody loses access.
+    pub compared: Option<Compared>,
     /// What makes the change risky besides its impact. They are found together with the impact.
     pub hazards: Hazards,
     /// The objects that the preview depends on, with the revisions that changed them last.
@@ -55,8 +57,15 @@ impl Preview {
         let (impact, notes) = impact_with_notes(before, after, &self.changes);
         self.hazards.add(before, after, &self.changes, &notes.administrators);
         self.warnings.splice(..0, notes.warnings());
+        self.compared = impact.takes_access().then(|| Compared::new(before, after, notes.losers));
         self.impact = impact;
         self.examples = notes.examples;
+    }
+
+    /// The losses of each org whose usage a viewer of `state` may learn. Call it before
+    /// [`Self::redact`], which removes changes.
+    pub fn losses(&self, viewer: &Viewer, state: &State) -> Vec<Losses> {
+        self.compared.as_ref().map(|it| it.losses(&self.changes, viewer, state)).unwrap_or_default()
     }
 
     /// Like [`Self::add_impact`], without the rules that are hidden from a viewer.

@@ -30,6 +30,9 @@ pub use self::changes::Changes;
 /// followers of the preceding release keep working after `cluster upgrade`.
 pub const COPY_VERSION: ClusterVersion = ClusterVersion::V5;
 
+/// The version from which a follower also gets trials, which change no verdict.
+pub const TRIALS_VERSION: ClusterVersion = ClusterVersion::V6;
+
 /// Selects the objects for the followers of one organisation.
 pub struct Projector<'a> {
     state: &'a State,

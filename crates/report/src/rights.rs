@@ -320,13 +320,18 @@ impl Builder<'_> {
             (Via::Default, _) => (Basis::Inherited, org.org.default_observe),
         };
         self.add_group(group, basis, observes, &[Place::Store(store.code.clone())]);
+
+        if let Some(applied) = &mut self.rights.group {
+            let trial = org.trial_of(store).and_then(|id| org.groups.get(id));
+            applied.trial = trial.map(|group| group.name.to_string());
+        }
     }
 
     fn add_group(&mut self, group: &Group, basis: Basis, observes: bool, places: &[Place]) {
         let not_after = if let Basis::BreakGlass(until) = basis { Some(until) } else { None };
         let name = group.name.to_string();
         let source = self.source(name.clone(), places, Bounds { not_before: None, not_after });
-        self.rights.group = Some(AppliedGroup { name, basis, observes, source });
+        self.rights.group = Some(AppliedGroup { name, basis, observes, trial: None, source });
 
         if self.rights.closed.is_some() || !self.seen_org.groups.contains_key(&group.id) {
             return;
@@ -418,7 +423,7 @@ fn add_right(rights: &mut Vec<Right>, name: &str, note: &str, source: usize) {
 fn conditions(endpoint: &EndpointCan) -> String {
     let obliges = |obligation| endpoint.decision.obligations.contains(obligation);
     let conditions = [
-        (endpoint.decision.would_deny.is_some(), "only in observe mode"),
+        (endpoint.decision.would_deny.is_some(), "only because the store is open"),
         (endpoint.extensions_only, "extensions only"),
         (obliges(Obligations::OWN_ONLY), "own records only"),
         (obliges(Obligations::MASK), "masked"),

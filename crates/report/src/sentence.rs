@@ -9,7 +9,7 @@ use std::fmt::Display;
 
 use bailiwick_model::access::Grant;
 use bailiwick_model::codec::IdKind;
-use bailiwick_model::command::{Assign, Command, Field, GroupRef, PutMode, UserRow, Verb};
+use bailiwick_model::command::{Assign, Command, Field, PutMode, UserRow, Verb};
 use bailiwick_model::credential::Principal;
 use bailiwick_model::ids::{ApplicationId, ObjectId, OrgCode, RequestId, StoreCode, Tick, UserId};
 use bailiwick_model::moment::{describe_day, describe_end, moment};
@@ -22,6 +22,7 @@ use bailiwick_model::place::{Bounds, Place};
 use bailiwick_model::reassignment::{Reassignment, Transferable};
 use bailiwick_model::report::wording::counted;
 use bailiwick_model::temporary_places::Widening;
+use bailiwick_model::trial::{EndTrial, TrialEnd};
 
 use self::attachments::{describe_directory_change, describe_edit, describe_new_followers};
 use self::kind::Kind;
@@ -121,6 +122,7 @@ impl Writer<'_> {
             Mutation::Hours { place, request, .. } => self.hours(place, request),
             Mutation::PlaceMembers { request, .. } => self.placed_members(request),
             Mutation::MayAssign { request, .. } => self.may_assign(request),
+            Mutation::EndTrial { request, .. } => self.end_trial(request),
             Mutation::Schedule { scheduled, due, time_zone, .. } => {
                 let due = self.vocabulary.due_time(*due, time_zone.as_deref());
                 format!("{} on {due}", self.mutation(&scheduled.mutation))
@@ -198,8 +200,11 @@ impl Writer<'_> {
             Command::EditSettings { org, .. } => {
                 format!("change the settings of {}", self.name(Kind::Org, org))
             }
-            Command::SetDefault { group: Some(group), observe, .. } => {
-                format!("set the default to {}", self.access_group(group, *observe))
+            Command::SetDefault { group: Some(group), observe: true, .. } => {
+                format!("put {} on trial as the default", self.name(Kind::AccessGroup, group))
+            }
+            Command::SetDefault { group: Some(group), .. } => {
+                format!("set the default to {}", self.name(Kind::AccessGroup, group))
             }
             Command::SetDefault { group: None, .. } => "clear the default access group".to_owned(),
             Command::Suspend { target } => format!("suspend {}", self.object(target)),
@@ -267,9 +272,13 @@ impl Writer<'_> {
             Command::ReactivateGroup { group, .. } => {
                 format!("reactivate access group {}", self.name(Kind::AccessGroup, group))
             }
-            Command::Allocate { stores, group: Some(group), observe, .. } => {
+            Command::Allocate { stores, group: Some(group), observe: true, .. } => {
                 let group = self.name(Kind::AccessGroup, group);
-                format!("allocate {group} to {}{}", self.stores(stores), observing(*observe))
+                format!("put {group} on trial at {}", self.stores(stores))
+            }
+            Command::Allocate { stores, group: Some(group), .. } => {
+                let group = self.name(Kind::AccessGroup, group);
+                format!("allocate {group} to {}", self.stores(stores))
             }
             Command::Allocate { stores, group: None, .. } => {
                 format!("clear the group of {}: inherit the default", self.stores(stores))
@@ -429,8 +438,16 @@ impl Writer<'_> {
         }
     }
 
-    fn access_group(&self, group: &GroupRef, observe: bool) -> String {
-        self.name(Kind::AccessGroup, group) + observing(observe)
+    fn end_trial(&self, EndTrial { group, end, stores }: &EndTrial) -> String {
+        let verb = match end {
+            TrialEnd::Enforce => "enforce",
+            TrialEnd::Drop => "drop",
+        };
+        let place = match stores {
+            Some(stores) => format!("at {}", self.stores(stores)),
+            None => "everywhere".to_owned(),
+        };
+        format!("{verb} the trial of {} {place}", self.name(Kind::AccessGroup, group))
     }
 
     fn stores(&self, stores: &[StoreCode]) -> String {
@@ -550,10 +567,6 @@ fn listed<T>(items: &[T], noun: &str, text: impl Fn(&T) -> String) -> String {
         }
         _ => counted(items.len() as u64, noun),
     }
-}
-
-fn observing(observe: bool) -> &'static str {
-    if observe { " in observe mode" } else { "" }
 }
 
 /// A duration in the largest unit that divides it.

@@ -1,16 +1,20 @@
-//! Suggests an access group for recorded calls (AG-33): the smallest group that permits every call
-//! that an access group can permit.
+//! Suggests an access group for calls (AG-33): the smallest group that permits every call that an
+//! access group can permit. The work is linear in the calls and the catalogue.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+mod recorded;
+
+use std::collections::{BTreeMap, HashMap};
 
 use bailiwick_decide::evaluate::MatchedEndpoint;
+use bailiwick_decide::index::{Index, decide};
 use bailiwick_model::access::{Class, Grant, Levels, Narrow};
 use bailiwick_model::ids::{EndpointId, ResourceId};
 use bailiwick_model::limits::NARROW_ENDPOINTS_MAX;
-use bailiwick_model::platform::Platform;
-use bailiwick_model::request::Reason;
+use bailiwick_model::object::Endpoint;
+pub use bailiwick_model::report::suggest::*;
+use bailiwick_model::request::{Reason, Request, Subject};
 use bailiwick_model::state::OrgState;
+pub use recorded::{Comparison, from_usage, used_part};
 
 /// A suggested group, and the calls that it can't permit.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -22,9 +26,90 @@ pub struct Suggestion {
     pub left: Vec<Option<Reason>>,
 }
 
-/// A cell of the suggested group, with the levels that each called endpoint needs.
+type CellKey = (ResourceId, Class);
+
+/// Returns the smallest group for calls, each given as a method and a path or an endpoint's template.
+/// With `narrow`, each cell is narrowed to the called endpoints, unless its levels permit no others,
+/// or there are too many to list.
+pub fn suggest<'a>(
+    index: &Index,
+    org: &OrgState,
+    calls: impl Iterator<Item = (&'a str, &'a str)>,
+    narrow: bool,
+) -> Suggestion {
+    let matchable = org.endpoints.values().filter(|endpoint| endpoint.matchable);
+    let by_template: HashMap<(&str, &str), &EndpointId> =
+        matchable.map(|it| ((&*it.method, &*it.template), &it.id)).collect();
+
+    let mut needs = Needs::default();
+    let mut left = Vec::new();
+    for (method, path) in calls {
+        let method = method.to_ascii_uppercase();
+
+        // A template is not always a path of its own endpoint: `/{rest+}` also matches `/{id}`.
+        let named = |method: &str| by_template.get(&(method, path)).copied();
+        let named = named(&method).or_else(|| named("GET").filter(|_| method == "HEAD"));
+        let endpoint = named.map_or_else(|| match_path(index, org, &method, path), Ok);
+
+        left.push(endpoint.and_then(|id| needs.add(org, id)).err());
+    }
+    Suggestion { grants: needs.grants(org, narrow), left }
+}
+
+/// The endpoint that a check would find for a call, or the reason why it finds none.
+fn match_path<'a>(
+    index: &'a Index,
+    org: &OrgState,
+    method: &str,
+    path: &str,
+) -> Result<&'a EndpointId, Reason> {
+    let org = org.org.org.as_str();
+    index.endpoint_of(org, method, path).ok_or_else(|| {
+        // A check matches the path before it looks at the store.
+        match decide(index, &Request::call(org, Subject::Store(""), method, path)).reason {
+            Reason::PathMalformed => Reason::PathMalformed,
+            _unknown => Reason::EndpointUnknown,
+        }
+    })
+}
+
+/// The called endpoints of each cell.
+#[derive(Default)]
+struct Needs(BTreeMap<CellKey, Called>);
+
+/// The levels of which each called endpoint needs one.
 #[derive(Default)]
 struct Called(BTreeMap<EndpointId, Levels>);
+
+impl Needs {
+    /// Adds a call of an endpoint, and returns its cell. An open endpoint needs none. Fails if no
+    /// group can permit the call.
+    fn add(&mut self, org: &OrgState, id: &EndpointId) -> Result<Option<CellKey>, Reason> {
+        // The platform's endpoints have no resource.
+        let matched = MatchedEndpoint::Own(org.endpoints.get(id).ok_or(Reason::EndpointUnmapped)?);
+        if matched.routes().is_some_and(|routes| routes.open) {
+            return Ok(None);
+        }
+
+        let (endpoint, resource) = matched.mapped(org).ok_or(Reason::EndpointUnmapped)?;
+        let key = (resource.clone(), endpoint.class);
+        self.insert(key.clone(), id, endpoint.needed());
+        Ok(Some(key))
+    }
+
+    fn insert(&mut self, key: CellKey, id: &EndpointId, needed: Levels) {
+        self.0.entry(key).or_default().0.insert(id.clone(), needed);
+    }
+
+    fn grants(&self, org: &OrgState, narrow: bool) -> Vec<Grant> {
+        let grant = |((resource, class), called): (&CellKey, &Called)| {
+            let whole = Grant::whole(resource.clone(), *class, called.levels());
+            let narrow = narrow.then(|| called.narrowing(org, &whole)).flatten();
+            Grant { narrow, ..whole }
+        };
+        self.0.iter().map(grant).collect()
+    }
+}
 
 impl Called {
     /// Returns the fewest levels that permit calls of all endpoints. Levels that are the only
@@ -35,83 +120,32 @@ impl Called {
             self.0.values().copied().filter(|needed| alone.contains(needed)).collect();
         if self.0.values().all(|needed| must.intersects(*needed)) { must } else { must | Levels::R }
     }
-}
 
-/// Returns the smallest group for calls, given as (method, path). With `narrow`, each cell is
-/// narrowed to the called endpoints, unless its levels permit no others, or there are too many to
-/// list.
-pub fn suggest<'a>(
-    org: &OrgState,
-    calls: impl Iterator<Item = (&'a str, &'a str)>,
-    narrow: bool,
-) -> Suggestion {
-    let mut cells: BTreeMap<(ResourceId, Class), Called> = BTreeMap::new();
-    let mut known: BTreeMap<(Arc<str>, Arc<str>), Option<Reason>> = BTreeMap::new();
-    let mut left = Vec::new();
-    for (method, path) in calls {
-        let key = (Arc::from(method.to_ascii_uppercase()), Arc::from(path));
-        let reason = *known
-            .entry(key)
-            .or_insert_with_key(|(method, path)| record_call(org, &mut cells, method, path));
-        left.push(reason);
+    /// Limits a whole cell to the called endpoints. `Only` is preferred, because it also keeps out
+    /// endpoints that are added later.
+    fn narrowing(&self, org: &OrgState, whole: &Grant) -> Option<Narrow> {
+        let uncalled: Vec<EndpointId> = endpoints_of(org, &whole.resource, whole.class)
+            .filter(|it| whole.levels.intersects(it.needed()) && !self.0.contains_key(&it.id))
+            .map(|endpoint| endpoint.id.clone())
+            .collect();
+
+        if uncalled.is_empty() {
+            None
+        } else if self.0.len() <= NARROW_ENDPOINTS_MAX {
+            Some(Narrow::Only(self.0.keys().cloned().collect()))
+        } else {
+            (uncalled.len() <= NARROW_ENDPOINTS_MAX).then_some(Narrow::Except(uncalled))
+        }
     }
-    let grants = cells
-        .into_iter()
-        .map(|((resource, class), called)| grant(org, resource, class, &called, narrow))
-        .collect();
-    Suggestion { grants, left }
 }
 
-/// Adds what a call needs to the cells. Returns the reason if no group could permit the call.
-fn record_call(
-    org: &OrgState,
-    cells: &mut BTreeMap<(ResourceId, Class), Called>,
-    method: &str,
-    path: &str,
-) -> Option<Reason> {
-    // Only the org's own endpoints matter: no access group grants access to the platform's.
-    let reached = match MatchedEndpoint::find(Platform::blank(), org, method, path) {
-        Ok(reached) => reached,
-        Err(why) => return Some(why),
-    };
-
-    if reached.routes().is_some_and(|routes| routes.open) {
-        return None;
-    }
-    let Some((endpoint, resource)) = reached.mapped(org) else {
-        return Some(Reason::EndpointUnmapped);
-    };
-
-    cells
-        .entry((resource.clone(), endpoint.class))
-        .or_default()
-        .0
-        .insert(endpoint.id.clone(), endpoint.needed());
-    None
-}
-
-fn grant(
-    org: &OrgState,
-    resource: ResourceId,
+/// The endpoints of a cell that a call can match, sorted by ID.
+fn endpoints_of<'a>(
+    org: &'a OrgState,
+    resource: &ResourceId,
     class: Class,
-    called: &Called,
-    narrow: bool,
-) -> Grant {
-    let levels = called.levels();
-
-    let opened: BTreeSet<&EndpointId> = org
-        .resource_endpoints
-        .get(&resource)
-        .into_iter()
-        .flatten()
-        .filter(|id| {
-            org.endpoints
-                .get(*id)
-                .is_some_and(|e| e.class == class && levels.intersects(e.needed()))
-        })
-        .collect();
-
-    let only = narrow && called.0.len() < opened.len() && called.0.len() <= NARROW_ENDPOINTS_MAX;
-    let narrow = only.then(|| Narrow::Only(called.0.keys().cloned().collect()));
-    Grant { resource, class, levels, narrow }
+) -> impl Iterator<Item = &'a Endpoint> + use<'a> {
+    let ids = org.resource_endpoints.get(resource).into_iter().flatten();
+    let endpoints = ids.filter_map(|id| org.endpoints.get(id)).map(|endpoint| &**endpoint);
+    endpoints.filter(move |endpoint| endpoint.class == class && endpoint.matchable)
 }

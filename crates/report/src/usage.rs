@@ -7,11 +7,15 @@
 //! whom uses are counted: `of` returns the grants of one permit, `listed` those that an org has,
 //! and both use the same names.
 
+mod held;
 mod listed;
+mod object;
 mod used;
 
 pub use bailiwick_decide::recent_uses::RecentUses;
 pub use bailiwick_model::report::usage::Used;
 
+pub(crate) use held::held_by;
 pub use listed::{Page, listed, unknown_kind};
+pub use object::meanings;
 pub use used::{of_credential, used_by};

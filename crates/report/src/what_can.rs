@@ -1,13 +1,13 @@
 //! Lists everything that a subject may do, exactly at one revision, and the grants that permit it.
 //!
 //! Endpoints and navigation nodes are checked with the index one by one, so the results are those
-//! of real checks.
+//! of real checks. Trials are ignored, because they change nobody's access.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use bailiwick_decide::decide;
-use bailiwick_decide::evaluate::MatchedEndpoint;
 use bailiwick_decide::evaluate::people::{Principal, named_place};
+use bailiwick_decide::evaluate::{MatchedEndpoint, without_trial};
 use bailiwick_decide::index::Index;
 use bailiwick_model::bundles::{grants_of_set, rights_of};
 use bailiwick_model::group_sets::EffectiveSet;
@@ -70,10 +70,9 @@ pub fn what_can(
     }
 
     can.endpoints = endpoints(state, of, |method, path| {
-        decide_endpoint(
-            index,
-            &Request { org, subject, ask: Ask::Endpoint { method, path }, context },
-        )
+        let request = Request { org, subject, ask: Ask::Endpoint { method, path }, context };
+        let (decision, extensions_only) = decide_endpoint(index, &request);
+        (without_trial(state, &request, decision), extensions_only)
     });
     can.nodes = navigation(state, of, index, subject, context);
     can

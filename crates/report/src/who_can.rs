@@ -4,7 +4,7 @@
 //! Users and applications are checked one by one with the index. Stores and tills are not: those
 //! with the same explicit group, or with none, get the same decision. So each such class is checked
 //! once, and a page lists the active members of the classes that may. If no class may, no store is
-//! looked at, however many there are.
+//! looked at, however many there are. Trials are ignored, because they change nobody's access.
 
 use std::collections::BTreeMap;
 use std::ops::Bound;

@@ -23,7 +23,7 @@ use crate::api::{At, CheckContext};
 /// Maximum number of entries in one page of the audit log.
 // limits.md: requests
 pub const AUDIT_PAGE_MAX: usize = 500;
-/// Maximum number of rows that `audit denies` returns.
+/// Maximum number of groups, and of rows, that `audit denies` returns.
 // limits.md: requests
 pub const DENIES_MAX: usize = 1_000;
 /// Maximum number of distinct calls that `access-group suggest` analyses.
@@ -236,13 +236,13 @@ pub struct DiffReply {
     pub to: Revision,
 }
 
-/// A request to derive an access group from recorded calls.
+/// A request to derive an access group from the calls of a log.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct SuggestRequest {
     /// The organisation. Defaults to the caller's.
     pub org: Option<OrgCode>,
-    /// The method, path and count of each call.
+    /// The method, the path or template, and the count of each call.
     pub calls: Vec<(String, String, u64)>,
     /// Whether to grant only the endpoints that were called, instead of whole resources.
     pub narrow: bool,
@@ -311,7 +311,7 @@ pub struct AbleRow {
     pub obligations: Vec<String>,
     /// The places at which the permit applies, if it has the obligation `places`.
     pub places: Vec<String>,
-    /// If only observe mode permits the subject, the reason for which it would be denied.
+    /// If the subject is permitted only at an open store, the reason for which it would be denied.
     pub would_deny: Option<String>,
 }
 

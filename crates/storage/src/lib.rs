@@ -80,6 +80,9 @@ pub use salvage::{Replica, Salvage};
 pub use snapshot::{Receiving, SnapshotFile};
 pub use state::{SnapshotBuilder, StateMachine};
 pub use types::*;
-pub use usage::{UsageMark, UsageRead, UsageRow, UsageStore, UsageWindow};
+pub use usage::{
+    Section, SectionChange, SectionRow, SectionWriter, UsageMark, UsageRead, UsageRow, UsageStore,
+    UsageWindow,
+};
 pub use views::{Progress, VIEWS_KEPT_FOR, VIEWS_KEPT_MAX, View, Views};
 pub use worker::Driver;

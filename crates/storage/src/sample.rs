@@ -144,6 +144,7 @@ pub(crate) fn store(code: &str, name: &str, active: bool) -> Object {
         active,
         group: Some(id("pos")),
         observe: false,
+        trial: None,
         details: Some(Arc::new(StoreDetails {
             external_ids: vec!["ERP-7".into()],
             latitude_e7: Some(-338_688_000),
@@ -173,6 +174,7 @@ pub(crate) fn objects() -> Vec<Object> {
             active: true,
             default_group: Some(id("pos")),
             default_observe: false,
+            default_trial: None,
             meta: meta(),
         })),
         Object::Zone(Arc::new(Zone {

@@ -1,15 +1,21 @@
 //! A small node-local database, separate from the state, that records when grants were used.
+//! Other observations of the node, such as calls and denials, each have a [`Section`] of it.
 //!
 //! The data is advisory, so no fault in it prevents a start or stops the node. If uses have been
 //! lost, a new observation window begins. Data that cannot be written stays in memory.
 
+mod section;
+
+use std::collections::BTreeMap;
 #[cfg(feature = "rocksdb")]
 use std::path::Path;
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use bailiwick_model::ids::Tick;
+use parking_lot::Mutex;
 
+pub use self::section::{Section, SectionChange, SectionRow, SectionWriter};
 use crate::engine::{Batch, Condition, Engine, MemoryEngine, Order, Space, Visit};
 use crate::fault::Fault;
 use crate::keys::{self, usage as family};
@@ -57,11 +63,20 @@ pub struct UsageRead {
     pub rows: Vec<UsageRow>,
 }
 
-/// The usage database. After a failure to open or write it, the next write reopens it.
+/// The usage database.
 pub struct UsageStore {
+    connection: Arc<Mutex<Connection>>,
+    /// The rows that were read when it was opened, until their owners take them.
+    sections: BTreeMap<Section, Vec<SectionRow>>,
+}
+
+/// What the writers share. After a failure to open or write the database, the next write reopens it.
+struct Connection {
     engine: Option<Arc<dyn Engine>>,
     /// `None` if the database is only in memory.
     directory: Option<PathBuf>,
+    /// Raised whenever the database may have lost a write.
+    generation: u64,
 }
 
 impl UsageStore {
@@ -87,43 +102,34 @@ impl UsageStore {
                 "cannot store grant usage data: resetting it and keeping it in memory until it can \
                  be written"
             );
-            (Self { engine: None, directory: None }, Self::memory(now).1)
+            (Self::new(None), Self::memory(now).1)
         });
-        (Self { directory: Some(directory), ..store }, read)
+        store.connection.lock().directory = Some(directory);
+        (store, read)
     }
 
     /// Replaces the database with an empty one after [`Self::write`] has found it damaged. The
     /// caller must then write all of its rows again.
     #[cfg(feature = "rocksdb")]
     pub fn recreate(&mut self, damage: &Fault) -> Result<(), Fault> {
-        if let Some(directory) = &self.directory {
-            self.engine = Some(recreate(directory, damage)?);
+        let mut connection = self.connection.lock();
+        if let Some(directory) = connection.directory.clone() {
+            connection.generation += 1;
+            connection.engine = None;
+            connection.engine = Some(recreate(&directory, damage)?);
         }
         Ok(())
-    }
-
-    #[cfg(feature = "rocksdb")]
-    fn reopen(&self) -> Result<Arc<dyn Engine>, Fault> {
-        use crate::engine::{Database, RocksEngine};
-
-        let directory = self.directory.as_deref().unwrap_or(Path::new(DIRECTORY));
-        let open =
-            if crate::disk::exists(directory)? { RocksEngine::open } else { RocksEngine::create };
-        Ok(Arc::new(open(directory, Database::Usage)?))
-    }
-
-    #[cfg(not(feature = "rocksdb"))]
-    fn reopen(&self) -> Result<Arc<dyn Engine>, Fault> {
-        Ok(Arc::new(MemoryEngine::default()))
     }
 
     /// Creates an empty database in memory.
     pub fn memory(now: Tick) -> (Self, UsageRead) {
         let window = UsageWindow { since: now, missed: 0 };
-        (
-            Self { engine: Some(Arc::new(MemoryEngine::default())), directory: None },
-            UsageRead { window, rows: Vec::new() },
-        )
+        (Self::new(Some(Arc::new(MemoryEngine::default()))), UsageRead { window, rows: Vec::new() })
+    }
+
+    fn new(engine: Option<Arc<dyn Engine>>) -> Self {
+        let connection = Connection { engine, directory: None, generation: 0 };
+        Self { connection: Arc::new(Mutex::new(connection)), sections: BTreeMap::new() }
     }
 
     #[cfg_attr(
@@ -161,14 +167,14 @@ impl UsageStore {
                 Ok(Visit::On)
             },
         )?;
-        Ok((Self { engine: Some(engine), directory: None }, UsageRead { window, rows }))
+
+        let sections = section::read_all(&*engine)?;
+        Ok((Self { sections, ..Self::new(Some(engine)) }, UsageRead { window, rows }))
     }
 
     /// Removes deleted rows from the database's files.
     pub fn compact(&self) -> Result<bool, Fault> {
-        self.engine
-            .as_ref()
-            .map_or(Ok(false), |engine| engine.compact(crate::engine::Database::Usage))
+        self.connection.lock().compact()
     }
 
     /// Writes the window and the changed rows atomically, and syncs them. A grant without a mark is
@@ -186,14 +192,43 @@ impl UsageStore {
                 None => batch.delete(Space::Usage, family::key(org, grant)),
             }
         }
+        self.connection.lock().write(batch)
+    }
+}
 
+impl Connection {
+    /// Writes a batch, and syncs it.
+    fn write(&mut self, batch: Batch) -> Result<(), Fault> {
         let engine = self.engine.take().map_or_else(|| self.reopen(), Ok)?;
         let written = engine.write(batch, true);
+
         // After a failed write, RocksDB accepts no other until it is reopened.
         if written.is_ok() || self.directory.is_none() {
             self.engine = Some(engine);
         }
+        self.generation += u64::from(written.is_err());
         written
+    }
+
+    fn compact(&self) -> Result<bool, Fault> {
+        self.engine
+            .as_ref()
+            .map_or(Ok(false), |engine| engine.compact(crate::engine::Database::Usage))
+    }
+
+    #[cfg(feature = "rocksdb")]
+    fn reopen(&self) -> Result<Arc<dyn Engine>, Fault> {
+        use crate::engine::{Database, RocksEngine};
+
+        let directory = self.directory.as_deref().unwrap_or(Path::new(DIRECTORY));
+        let open =
+            if crate::disk::exists(directory)? { RocksEngine::open } else { RocksEngine::create };
+        Ok(Arc::new(open(directory, Database::Usage)?))
+    }
+
+    #[cfg(not(feature = "rocksdb"))]
+    fn reopen(&self) -> Result<Arc<dyn Engine>, Fault> {
+        Ok(Arc::new(MemoryEngine::default()))
     }
 }
 
@@ -260,7 +295,8 @@ mod tests {
             grant: "02\tPOS".into(),
             mark: UsageMark { first: 1, last },
         });
-        let read = UsageStore::load(store.engine.unwrap(), Tick(NOW.0 + 1)).unwrap().1;
+        let engine = store.connection.lock().engine.clone().unwrap();
+        let read = UsageStore::load(engine, Tick(NOW.0 + 1)).unwrap().1;
         assert_eq!(
             read,
             UsageRead { window, rows: rows.to_vec() },

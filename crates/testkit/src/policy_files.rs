@@ -116,7 +116,7 @@ impl OneField {
 }
 
 /// Normalises a document, so that equal policies are equal as text: the order of lists, spellings
-/// of scopes, empty fields, and whether an absent group observes.
+/// of scopes, empty fields, whether an absent group observes, and trials that have ended.
 pub fn settled(document: &Value) -> Value {
     match document {
         Value::String(text) => {
@@ -150,6 +150,11 @@ pub fn settled(document: &Value) -> Value {
             for (group, observe) in [("group", "observe"), ("default-group", "default-observe")] {
                 if fields.get(group).is_none_or(Value::is_null) {
                     fields.remove(observe);
+                }
+            }
+            for (group, trial) in [("group", "trial"), ("default-group", "default-trial")] {
+                if fields.get(group) == fields.get(trial) {
+                    fields.remove(trial);
                 }
             }
             // Leaves out what follows from an endpoint's method and template.

@@ -17,6 +17,7 @@ use bailiwick_storage::{
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
+use super::calls::Stored;
 use super::clock::Anchor;
 use super::source::Held;
 use crate::error::BoxError;
@@ -25,6 +26,8 @@ use crate::lease::{Hash, Lease, Marks, Packed, Update};
 /// The start of every file name. Other files in the directory are never touched.
 const PREFIX: &str = "bailiwick-copy-";
 const LEASE: &str = "lease";
+/// The unreported calls. A release that records none deletes this file like an unused part.
+const CALLS: &str = "calls";
 /// A build that applies blocks gives this file a length of one. Earlier builds empty it.
 const LOCK: &str = "follower.lock";
 const VERSION: u16 = 1;
@@ -82,7 +85,7 @@ impl Disk {
     pub fn save(&self, Held { copy, anchor }: &Held, marks: &Marks) -> Result<(), BoxError> {
         // Parts are named by their hashes, so a new one never replaces an old one. After a crash
         // here, the old record and its parts are intact, and the next start uses the old copy.
-        let mut kept = vec![self.file(LEASE)];
+        let mut kept = vec![self.file(LEASE), self.file(CALLS)];
         for part in &copy.parts {
             let file = self.file(&hex::encode(part.hash.as_slice()));
             if !fs::read(&file).is_ok_and(|stored| stored == part.bytes) {
@@ -99,6 +102,21 @@ impl Disk {
 
         // A crash here leaves unused parts, which the next save deletes.
         self.delete_except(&kept)
+    }
+
+    /// Reads the unreported calls that were saved last.
+    pub fn load_calls(&self) -> Result<Option<Stored>, BoxError> {
+        let bytes = read_if_exists(&self.file(CALLS)).map_err(without_remedy)?;
+        let Some(bytes) = bytes else { return Ok(None) };
+
+        let (_version, payload) = frame::unwrap(CALLS, VERSION, &bytes).map_err(without_remedy)?;
+        Ok(Some(rmp_serde::from_slice(payload)?))
+    }
+
+    /// Replaces the unreported calls. They are deleted with the copy.
+    pub fn save_calls(&self, calls: &Stored) -> Result<(), BoxError> {
+        let bytes = frame::wrap(VERSION, &rmp_serde::to_vec(calls)?);
+        Ok(write_atomically(&self.file(CALLS), &bytes).map_err(without_remedy)?)
     }
 
     /// Deletes all records and parts except `kept`, in no particular order. If a crash interrupts

@@ -5,6 +5,7 @@
 //! `crate::lease`.
 
 mod blocks;
+mod calls;
 mod clock;
 mod disk;
 mod proxy;
@@ -83,6 +84,15 @@ pub(crate) fn check_files(config: &FollowerConfig) -> Result<(), BoxError> {
     Ok(())
 }
 
+/// Keeps the denials bounded while they cannot be reported.
+async fn collect_denials(pdp: Pdp) {
+    let mut ticks = bailiwick_pdp::task::ticker(bailiwick_pdp::denials::COLLECT_INTERVAL);
+    loop {
+        ticks.tick().await;
+        drop(pdp.denials().collect());
+    }
+}
+
 async fn run(host: &dyn Host, config: &FollowerConfig) -> Result<(), BoxError> {
     let mut signals = StopSignals::default();
     // Listening for SIGHUP keeps it from ending the process.
@@ -106,6 +116,7 @@ async fn run(host: &dyn Host, config: &FollowerConfig) -> Result<(), BoxError> {
     let mut listeners = Supervisor::default();
     let stop = CancellationToken::new();
     reloaders.spawn("blocks", runtime, reload_blocks(config.data.clone(), source.clone()));
+    reloaders.spawn("denials", runtime, collect_denials(pdp.clone()));
 
     let server = http::Server::new(pdp.clone(), None, stop.clone());
     let net = host.net();
@@ -148,7 +159,7 @@ async fn run(host: &dyn Host, config: &FollowerConfig) -> Result<(), BoxError> {
     pdp.reader().begin_shutdown();
     stop.cancel();
     listeners.join().await;
-    synchroniser.checkpoint();
+    synchroniser.close();
     flush_decision_log(&pdp).await;
     result
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
+use bailiwick_pdp::denials::Table;
 use bailiwick_pdp::freshness::{Timestamp, millis_rounded_up, wall_clock};
 use bailiwick_pdp::{Pdp, StateSource};
 use bailiwick_policy::decide::PolicyView;
@@ -14,6 +15,7 @@ use bailiwick_policy::version::VersionRange;
 use bailiwick_rpc::api::Denial;
 use tracing::{debug, error, info, warn};
 
+use super::calls::UnreportedCalls;
 use super::clock::Anchor;
 use super::disk::Disk;
 use super::source::{Held, Source, Unusable};
@@ -44,6 +46,10 @@ pub struct Synchroniser {
     /// The uses that have not been reported, and when that is next due.
     marks: Marks,
     marks_due: Instant,
+    calls: UnreportedCalls,
+    /// The denials that have left the table for the next reports, and the number of dropped ones.
+    denials: Vec<Denial>,
+    dropped_denials: u64,
     /// The view when uses were last collected.
     collected_view: Arc<PolicyView>,
     /// The problem that the next poll reports.
@@ -71,6 +77,7 @@ impl Synchroniser {
         let last_saved = source.held().ok().map(|held| (held.copy.lease.position, held.copy.terms));
         let collected_view = source.view();
         let marks_due = Instant::now();
+        let calls = UnreportedCalls::open(&disk, !disk.is_empty());
         Self {
             pdp,
             source,
@@ -79,6 +86,9 @@ impl Synchroniser {
             upstream,
             marks,
             marks_due,
+            calls,
+            denials: Vec::new(),
+            dropped_denials: 0,
             collected_view,
             problem: None,
             last_saved,
@@ -105,11 +115,13 @@ impl Synchroniser {
             if !was_connected {
                 let revision = self.source.view().revision.0;
                 info!(upstream = self.upstream.address(), revision, "the copy is current");
+                self.calls.report_soon();
             }
             pause = RETRY_PAUSE_MIN;
             logged.clear();
 
             self.report().await;
+            self.report_calls().await;
             if !self.pdp.reader().is_fresh() {
                 tokio::time::sleep(Duration::from_secs(1)).await;
             }
@@ -147,7 +159,16 @@ impl Synchroniser {
         // A time that ends the copy's use may be wrong, and must remain correctable.
         let held = self.source.usable().map_or(stored, |(advanced, _)| advanced);
         self.save(&held);
+        self.calls.save(&self.disk);
         self.source.publish(Ok(held));
+    }
+
+    /// Saves everything after the last check has been answered.
+    pub fn close(&mut self) {
+        self.checkpoint();
+        if self.source.held().is_ok() {
+            self.calls.close(&self.disk);
+        }
     }
 
     /// Waits for a change, unless a lease is needed at once. Only a waiting poll is abandoned, so
@@ -289,8 +310,14 @@ impl Synchroniser {
         let keeps_denials =
             old.is_some_and(|old| may_keep_denials(old, &self.collected_view, &terms));
         if !keeps_denials {
-            self.pdp.deny_feed().drain();
+            self.discard_denials();
         }
+    }
+
+    fn discard_denials(&mut self) {
+        *self.pdp.denials().collect() = Table::new(wall_clock());
+        self.denials.clear();
+        self.dropped_denials = 0;
     }
 
     /// Returns whether the copy is on the disk.
@@ -311,8 +338,9 @@ impl Synchroniser {
         self.source.publish(Err(reason));
 
         self.marks = Marks::new();
+        self.calls = UnreportedCalls::default();
         self.collected_view = self.source.view();
-        self.pdp.deny_feed().drain();
+        self.discard_denials();
     }
 
     fn delete_files(&self) {
@@ -334,6 +362,27 @@ impl Synchroniser {
                 self.marks.entry(grant.key()).or_insert((now, now)).1 = now;
             }
         }
+
+        if let Some(org) = self.collected_view.state.orgs.keys().next() {
+            self.calls.collect(self.pdp.usage(), org, now);
+        }
+    }
+
+    /// Uploads calls if that is due, and saves the rest. They have an upload of their own, so that
+    /// each kind of record can fill one.
+    async fn report_calls(&mut self) {
+        let Ok(Held { copy, .. }) = self.source.held() else { return };
+        self.collect_uses();
+
+        if let Some(calls) = self.calls.due_report(copy.lease.time) {
+            let last_erasure = copy.terms.last_erasure;
+            let report = Report { calls: Some(calls.clone()), last_erasure, ..Report::default() };
+            match self.upstream.report(&report).await {
+                Ok(()) => self.calls.confirm(&calls),
+                Err(error) => debug!(%error, "cannot report calls"),
+            }
+        }
+        self.calls.save(&self.disk);
     }
 
     /// Uploads what is due. After a failure, it is sent with the next report.
@@ -341,14 +390,18 @@ impl Synchroniser {
         let Ok(Held { copy, .. }) = self.source.held() else { return };
         let mark_limit = if self.marks_due <= Instant::now() { REPORT_ROWS_MAX } else { 0 };
 
-        let mut denials = self.pdp.deny_feed().drain();
-        let excess = denials.split_off(REPORT_ROWS_MAX.min(denials.len()));
-        requeue_denials(&self.pdp, &copy, &excess);
+        if self.denials.is_empty() {
+            let mut table = self.pdp.denials().collect();
+            self.denials = table.take_rows(REPORT_ROWS_MAX);
+            self.dropped_denials += table.take_dropped();
+        }
 
         let due_marks = self.marks.iter().take(mark_limit);
         let report = Report {
+            calls: None,
             marks: due_marks.map(|(key, mark)| (key.clone(), *mark)).collect(),
-            denials,
+            denials: self.denials.iter().take(REPORT_ROWS_MAX).cloned().collect(),
+            dropped_denials: self.dropped_denials,
             last_erasure: copy.terms.last_erasure,
         };
         if report.marks.is_empty() && report.denials.is_empty() {
@@ -357,9 +410,11 @@ impl Synchroniser {
 
         if let Err(error) = self.upstream.report(&report).await {
             debug!(%error, "cannot report uses and denials");
-            requeue_denials(&self.pdp, &copy, &report.denials);
             return;
         }
+
+        self.denials.drain(..report.denials.len());
+        self.dropped_denials = 0;
 
         // The disk keeps these marks until the next save, so a restart may upload them again.
         self.marks.retain(|key, _| !report.marks.contains_key(key));
@@ -394,11 +449,4 @@ fn is_obsolete(source: &Source) -> bool {
 fn may_keep_denials(old: &Verified, new_view: &PolicyView, new_terms: &Terms) -> bool {
     let is_same_org = old.view.state.orgs.keys().eq(new_view.state.orgs.keys());
     is_same_org && old.terms.last_erasure == new_terms.last_erasure
-}
-
-/// Keeps denials for a later report.
-fn requeue_denials(pdp: &Pdp, copy: &Verified, denials: &[Denial]) {
-    for org in copy.view.state.orgs.keys() {
-        pdp.deny_feed().import(org.as_str(), denials);
-    }
 }

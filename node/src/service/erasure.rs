@@ -1,4 +1,5 @@
-//! Removes an erased user from what this node keeps outside the state.
+//! Removes an erased user from what this node keeps outside the state. `denials` follows the
+//! erasures itself.
 
 use tokio::sync::broadcast::error::RecvError;
 use tracing::warn;
@@ -11,13 +12,11 @@ pub(super) async fn run(service: &Inner) {
     loop {
         match erasures.recv().await {
             Ok(redactor) => {
-                let is_theirs = |text: &str| redactor.is_mentioned_in(text);
-                service.pdp.deny_feed().forget(redactor.org().as_str(), is_theirs);
                 service.directory_activity.forget_skipped(redactor.org());
                 service.usage.prune().await;
             }
             Err(RecvError::Lagged(erasures)) => {
-                warn!(erasures, "erased users stay in the deny feed until this node restarts");
+                warn!(erasures, "erased users may stay in directory activity until a restart");
             }
             Err(RecvError::Closed) => std::future::pending().await,
         }

@@ -4,20 +4,22 @@ use std::sync::Arc;
 
 use bailiwick_pdp::Error;
 use bailiwick_pdp::consistency::ReadView;
+use bailiwick_pdp::denials::{Part, Query};
 use bailiwick_pdp::freshness::wall_clock;
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::decide::reason::DecisionReason;
-use bailiwick_policy::ids::{CredentialId, OrgCode, Revision, Tick};
+use bailiwick_policy::ids::{OrgCode, Revision, Tick};
 use bailiwick_policy::lint::Finding;
 use bailiwick_policy::report::fleet::Contacts;
 use bailiwick_policy::report::list::Item;
 use bailiwick_policy::state::{OrgState, State};
 use bailiwick_policy::usage::Used;
+use bailiwick_reads::calls::{NodeCalls, RecordsRequest};
 use bailiwick_reads::matrix::LayoutCache;
 use bailiwick_reads::usage::MarksReply;
 use bailiwick_reads::{AuditJob, Host, Job, NodeInfo};
-use bailiwick_rpc::api::{At, DenialsReply, DenialsRequest, DirectoryRow, Traffic};
+use bailiwick_rpc::api::{At, DirectoryRow, Traffic};
 use bailiwick_rpc::call::Skipped;
 use futures::future::BoxFuture;
 
@@ -80,12 +82,8 @@ impl Host for NodeHost {
         })
     }
 
-    fn denials(
-        &self,
-        request: DenialsRequest,
-        seen_by: Option<CredentialId>,
-    ) -> BoxFuture<'_, Result<Vec<DenialsReply>, Error>> {
-        Box::pin(denials::collect(&self.0.service, request, seen_by))
+    fn denials(&self, query: Query) -> BoxFuture<'_, Result<(Vec<Part>, Vec<u64>), Error>> {
+        Box::pin(denials::collect(&self.0.service, query))
     }
 
     fn marks<'a>(
@@ -94,6 +92,13 @@ impl Host for NodeHost {
         grants: &'a [Used],
     ) -> BoxFuture<'a, Result<(Vec<MarksReply>, Vec<u64>), Error>> {
         Box::pin(usage::collect(&self.0.service, org, grants))
+    }
+
+    fn calls(
+        &self,
+        request: RecordsRequest,
+    ) -> BoxFuture<'_, Result<(Vec<NodeCalls>, Vec<u64>), Error>> {
+        Box::pin(usage::collect_calls(&self.0.service, request))
     }
 
     fn traffic(&self, org: Option<OrgCode>) -> BoxFuture<'_, Result<(Traffic, Vec<u64>), Error>> {

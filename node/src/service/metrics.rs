@@ -104,6 +104,11 @@ fn register_gauges(
             status.staleness_bound_ms as f64 / 1e3,
         ),
         ("revision", "Revision of the policy on this node", status.revision.0 as f64),
+        (
+            "recorded_calls_bytes",
+            "Memory for the records of which endpoints stores and applications have called",
+            service.calls.bytes() as f64,
+        ),
         ("raft_term", "Current Raft term", status.term as f64),
         (
             "raft_leader",

@@ -27,6 +27,7 @@ mod manage;
 mod matrix;
 mod metrics;
 mod peer_requests;
+mod previous_release;
 mod provision;
 mod read;
 mod revocations;
@@ -103,6 +104,9 @@ struct Inner {
     views: Views,
     audit: audit::AuditLog,
     usage: Arc<usage::UsageLog>,
+    calls: Arc<usage::CallLog>,
+    denials: Arc<denials::DenialLog>,
+    last_usage_silence: usage::LastSilence,
     listeners: Vec<(&'static str, Arc<Stats>)>,
     client_ca: ClientCa,
     public_url: Option<String>,
@@ -133,7 +137,7 @@ impl Service {
             cluster,
             views,
             audit,
-            usage,
+            mut usage,
             listeners,
             client_ca,
             signer,
@@ -141,6 +145,9 @@ impl Service {
         } = dependencies;
         Self(Arc::new(Inner {
             audit: audit::AuditLog::new(audit, pdp.admission().pool().clone()),
+            calls: Arc::new(usage::CallLog::new(node, pdp.clone(), views.clone(), &mut usage)),
+            denials: Arc::new(denials::DenialLog::open(node, &pdp, &views, &mut usage)),
+            last_usage_silence: usage::LastSilence::default(),
             usage: Arc::new(usage::UsageLog::new(node, pdp.clone(), views.clone(), usage)),
             cluster_name,
             node,
@@ -169,7 +176,12 @@ impl Service {
     /// Turns the uses that checks recorded into last-use times, once a minute, and forgets
     /// the uses and denials of erased users. Never returns.
     pub async fn collect_usage(&self) {
-        tokio::join!(self.0.usage.run(), erasure::run(&self.0));
+        tokio::join!(
+            self.0.usage.run(),
+            self.0.calls.run(),
+            self.0.denials.run(),
+            erasure::run(&self.0)
+        );
     }
 
     /// Makes `/readyz` and the status report the shutdown, and ends the waiting readers, which
@@ -182,6 +194,8 @@ impl Service {
     /// Saves the remaining uses before the node stops.
     pub async fn flush_usage(&self) {
         self.0.usage.flush().await;
+        self.0.calls.close().await;
+        self.0.denials.flush().await;
     }
 
     /// Admits a connection that is authenticated once, when it opens.

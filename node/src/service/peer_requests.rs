@@ -62,7 +62,7 @@ impl PeerRequests for Service {
     ) -> BoxFuture<'a, Result<Bytes, PeerFault>> {
         Box::pin(async move {
             let reply = match topic {
-                denials::TOPIC => wire::encode(&denials::local(&self.0, &wire::decode(request)?)),
+                denials::TOPIC => return denials::answer(&self.0, request).await,
                 credential_expiry::TOPIC => {
                     let ids: Vec<CredentialId> = wire::decode(request)?;
                     wire::encode(&credential_expiry::seen_here(&self.0, &ids))
@@ -90,12 +90,7 @@ impl PeerRequests for Service {
                     wire::encode(&sign_in::catch_up(&self.0, wire::decode(request)?).await)
                 }
                 audit::verify::TOPIC => wire::encode(&audit::verify::local(&self.0).await),
-                usage::TOPIC => {
-                    let marks = self.0.usage.local_marks(wire::decode(request)?).await;
-                    wire::encode(&marks.map_err(|error| {
-                        PeerFault::new(PeerFaultCode::STOPPED, error.to_string())
-                    })?)
-                }
+                usage::TOPIC => return usage::answer(&self.0, request).await,
                 OPERATOR_TOPIC if from == self.0.node => {
                     let reply = create_operator(&self.0, wire::decode(request)?).await;
                     wire::encode(&reply.map_err(ApiError::from))
@@ -120,11 +115,22 @@ pub(super) async fn ask_members<R: DeserializeOwned>(
     request: &impl Serialize,
     within: Duration,
 ) -> Result<(Vec<R>, Vec<u64>), Error> {
+    let (replies, silent) = ask_each_member(service, topic, request, within).await?;
+    Ok((replies.into_iter().map(|(_, reply)| reply).collect(), silent))
+}
+
+/// Like [`ask_members`], with the ID of the sender of each reply.
+pub(super) async fn ask_each_member<R: DeserializeOwned>(
+    service: &Inner,
+    topic: &str,
+    request: &impl Serialize,
+    within: Duration,
+) -> Result<(Vec<(u64, R)>, Vec<u64>), Error> {
     let request = wire::encode(request).map_err(|error| Error::BadRequest(error.to_string()))?;
     let (mut replies, mut silent) = (Vec::new(), Vec::new());
     for (node, reply) in service.cluster.ask_members(topic, request, within).await {
         match reply.and_then(|bytes| wire::decode(&bytes).ok()) {
-            Some(reply) => replies.push(reply),
+            Some(reply) => replies.push((node, reply)),
             None => silent.push(node),
         }
     }

@@ -180,6 +180,11 @@ async fn call_all(
                 .err(),
         ),
         ("suggest", service.read(caller, SuggestRequest::default()).await.err()),
+        ("suggest_from_usage", service.read(caller, UsageSuggestRequest::default()).await.err()),
+        (
+            "group_usage",
+            service.read(caller, GroupUsageRequest { days: 1, ..Default::default() }).await.err(),
+        ),
         ("lint", service.read(caller, LintRequest::new(org)).await.err()),
         ("who_can", service.read(caller, WhoCanRequest::default()).await.err()),
         ("matrix", service.read(caller, MatrixRequest::default()).await.err()),

@@ -20,7 +20,7 @@ use tracing::warn;
 use super::access::Context;
 use super::followers::{self, Delivery};
 use super::revocations::are_revocations;
-use super::{Inner, redact};
+use super::{Inner, previous_release, redact};
 use crate::cluster::{Leader, Write, WriteResult};
 
 /// Time that a node waits for a quorum before it reports a change's outcome as unknown.
@@ -141,6 +141,10 @@ pub(super) async fn replicate(
         match (cluster.leader(leader_wait).await, origin) {
             (Some(Leader::Local), _) => {}
             (Some(Leader::Remote(leader)), Origin::Client) => {
+                if let Some(rejection) = previous_release::refusal(service, &request).await? {
+                    return Ok(to_reply(service, &Outcome::Rejected(rejection)));
+                }
+
                 // The leader gives a confirmation as much time as a preview can have.
                 let is_confirmation = request.expect.is_some();
                 let wait = if is_confirmation { DEADLINE_MAX } else { time_left() + FORWARD_SLACK };

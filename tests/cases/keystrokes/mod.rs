@@ -7,6 +7,7 @@
 mod demo;
 mod session;
 mod step;
+mod verdicts;
 
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
@@ -27,8 +28,8 @@ test_each! {
     run_script for file_stems(SCRIPTS) =>
     allocate ask deactivate default denied first_visit job_approvers job_franchise
     job_key_rotation job_past_denial job_promotion job_review job_sign_in job_state_stores
-    job_stolen_till job_two_operators matrices_coupon matrices_differences matrices_edit matrix
-    move_zone new_application new_control new_group new_user rights undo unused
+    job_stolen_till job_tighten job_two_operators matrices_coupon matrices_differences matrices_edit
+    matrix move_zone new_application new_control new_group new_user rights undo unused
 }
 
 async fn run_script(name: &str) {

@@ -13,6 +13,7 @@ use tempfile::TempDir;
 use tokio::runtime::Handle;
 
 use super::step::Step;
+use super::verdicts::{self, Permitted};
 use crate::support::settings;
 
 /// Columns and rows of the terminal.
@@ -29,6 +30,7 @@ pub struct Session<'a> {
     current: String,
     variables: BTreeMap<String, String>,
     files: TempDir,
+    remembered_verdicts: Option<Permitted>,
 }
 
 impl<'a> Session<'a> {
@@ -48,6 +50,7 @@ impl<'a> Session<'a> {
             current: String::new(),
             variables: variables.map(|(name, value)| (name.to_owned(), value)).into(),
             files,
+            remembered_verdicts: None,
         };
         session.switch_to(OPERATOR);
         session
@@ -84,6 +87,12 @@ impl<'a> Session<'a> {
                 self.wait_for_nodes();
             }
             Step::Console(name) => self.switch_to(name),
+            Step::Size(columns, rows) => self.console().resize(*columns, *rows),
+            Step::RememberVerdicts => self.remembered_verdicts = Some(self.permitted()),
+            Step::CompareVerdicts { losers } => {
+                let before = self.remembered_verdicts.as_ref().expect("`verdicts remember` first");
+                verdicts::assert_only_lost(before, &self.permitted(), losers);
+            }
             Step::KillLeader => self.kill_leader(),
             Step::Later(hours) => self.advance_clock(*hours),
             Step::Picture(name) => self.picture(name),
@@ -210,6 +219,10 @@ impl<'a> Session<'a> {
                 .unwrap_or_else(|why| panic!("node {}: {why}", node.id));
             assert_eq!(reply.reason, reason, "on node {}", node.id);
         }
+    }
+
+    fn permitted(&self) -> Permitted {
+        Handle::current().block_on(verdicts::permitted(&self.cluster.node(1).caller, self.org))
     }
 
     fn authenticate(&self, key: &str, is_accepted: bool) {

@@ -6,6 +6,8 @@
 //! | `type TEXT` | Types the rest of the line |
 //! | `expect TEXT`, `expect-not TEXT` | Waits until a line of the screen has the text, or none has. Runs of spaces count as one |
 //! | `answer SUBJECT[@PLACE] METHOD PATH REASON` | Asks every node, to show that what the screen says is in force |
+//! | `verdicts remember` | Notes the verdict on every endpoint for every till |
+//! | `verdicts unchanged`, `verdicts lost STORES` | Checks that all are as noted, or that exactly these stores have lost calls and none has gained any |
 //! | `accepted KEY`, `refused KEY` | Checks that every node accepts a key, or none does |
 //! | `remember NAME PREFIX` | Waits for a word with the prefix on the screen, and sets `$NAME` to it |
 //! | `type-file NAME` | Types the path of a file in the script's temporary directory |
@@ -13,6 +15,7 @@
 //! | `expect-file NAME TEXT`, `expect-file-not NAME TEXT` | Checks that such a file contains the text, or does not |
 //! | `run ARGUMENTS` | Runs the command line as the platform operator. It must succeed |
 //! | `console NAME` | Switches to a console, and opens it if necessary: `operator`, a user's ID to be signed in as that user, or `guest…` for one without a credential |
+//! | `size COLUMNS ROWS` | Resizes the terminal |
 //! | `kill leader` | Kills the leader, and waits for its successor |
 //! | `later HOURS` | Advances the clocks of the cluster and the consoles |
 //! | `picture NAME` | Marks a screen that `scripts/pictures` writes to `docs/pictures/NAME.svg` |
@@ -31,10 +34,13 @@ pub enum Step {
     Remember { name: String, prefix: String },
     Run(String),
     Console(String),
+    Size(u16, u16),
     KillLeader,
     Later(u64),
     Picture(String),
     Answer { subject: String, method: String, path: String, reason: String },
+    RememberVerdicts,
+    CompareVerdicts { losers: Vec<String> },
     Authenticate { key: String, is_accepted: bool },
 }
 
@@ -81,6 +87,13 @@ pub fn parse_line(line: &str) -> Result<Option<Step>, String> {
         }
         "run" => Step::Run(rest.to_owned()),
         "console" => Step::Console(rest.to_owned()),
+        "size" => {
+            let (columns, rows) = pair()?;
+            Step::Size(parse_number(&columns)?, parse_number(&rows)?)
+        }
+        "verdicts" => {
+            parse_verdicts(rest).ok_or("write `remember`, `unchanged` or `lost STORES`")?
+        }
         "kill" if rest == "leader" => Step::KillLeader,
         "later" => Step::Later(parse_number(rest)?),
         "picture" => Step::Picture(rest.to_owned()),
@@ -104,6 +117,15 @@ pub fn parse_script(text: &str) -> Result<Vec<(usize, &str, Step)>, String> {
 
 fn parse_number<T: std::str::FromStr>(text: &str) -> Result<T, String> {
     text.parse().map_err(|_| format!("`{text}` is not a number"))
+}
+
+fn parse_verdicts(text: &str) -> Option<Step> {
+    let losers = match text {
+        "remember" => return Some(Step::RememberVerdicts),
+        "unchanged" => Vec::new(),
+        _ => text.strip_prefix("lost ")?.split_whitespace().map(str::to_owned).collect(),
+    };
+    Some(Step::CompareVerdicts { losers })
 }
 
 /// The path may contain spaces, as in `module:Member Care/Goodwill`.

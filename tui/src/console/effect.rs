@@ -11,13 +11,14 @@ use bailiwick_policy::report::overview::ChangeSummary;
 use bailiwick_rpc::api::{
     AbilitiesReply, AbilitiesRequest, At, AttachmentsRequest, AuditEntry, AuditQuery, AuditReply,
     CheckRequest, ClusterStatus, DecisionHistoryReply, DecisionHistoryRequest, DenialsReply,
-    DenialsRequest, DirectoriesReply, DirectoriesRequest, ExplainReply, GetReply, HistoryReply,
-    HoldersReply, HoldersRequest, HoursFilter, LintReply, ListReply, MatrixReply, MatrixRequest,
-    OutcomeReply, OverviewReply, OverviewRequest, PlacedMemberFilter, PlacedMemberRow,
-    PreviewReply, PreviewRequest, ReviewReply, ReviewRequest, ReviewsReply, ReviewsRequest,
-    RevisionAtReply, RevisionAtRequest, RightsRequest, RowsReply, RowsRequest, RuleFilter,
-    SchedulesReply, SchedulesRequest, SubmitRequest, TimeZonesReply, TimeZonesRequest, UsageReply,
-    UsageRequest, VersionReport, WatchReply, WatchRequest, WhoAmI, WhoCanReply, WhoCanRequest,
+    DenialsRequest, DirectoriesReply, DirectoriesRequest, ExplainReply, GetReply, GroupUsage,
+    GroupUsageRequest, HistoryReply, HoldersReply, HoldersRequest, HoursFilter, LintReply,
+    ListReply, MatrixReply, MatrixRequest, OutcomeReply, OverviewReply, OverviewRequest,
+    PlacedMemberFilter, PlacedMemberRow, PreviewReply, PreviewRequest, ReviewReply, ReviewRequest,
+    ReviewsReply, ReviewsRequest, RevisionAtReply, RevisionAtRequest, RightsRequest, RowsReply,
+    RowsRequest, RuleFilter, SchedulesReply, SchedulesRequest, SubmitRequest, TimeZonesReply,
+    TimeZonesRequest, UsageReply, UsageRequest, UsageSuggestReply, UsageSuggestRequest,
+    VersionReport, WatchReply, WatchRequest, WhoAmI, WhoCanReply, WhoCanRequest,
 };
 use bailiwick_rpc::call::{
     ActionMatrixReply, ActionMatrixRequest, ActionsReply, ActionsRequest, DeferredPreviewReply,
@@ -90,6 +91,8 @@ pub enum Read {
     Rights(RightsRequest),
     /// The use of grants, page by page until a screen has enough rows.
     Usage(UsageRequest),
+    Suggest(UsageSuggestRequest),
+    GroupUsage(GroupUsageRequest),
     /// All pages of attachments.
     Attachments(AttachmentsRequest),
     Rules(RowsRequest<RuleFilter>),
@@ -141,6 +144,8 @@ pub enum Response {
 
     Lint(LintReply),
     Usage(UsageReply),
+    Suggest(Box<UsageSuggestReply>),
+    GroupUsage(GroupUsage),
     Matrix(Box<MatrixReply>),
     /// A page of holders, and the number of hidden users if it is the first page.
     Holders(Box<HoldersReply>, u64),

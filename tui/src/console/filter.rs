@@ -14,7 +14,8 @@ use super::query::QueryKey;
 
 /// The columns of a filter for stores, with their possible values.
 pub const STORE_COLUMNS: &str = "LABEL:VALUE name:TEXT code:CODE zone:CODE concept:CODE (both \
-    include descendants) group:ID|NAME (=ID explicit only) from:explicit|inherited status:active|suspended. \
+    include descendants) group:ID|NAME (=ID explicit only) from:explicit|inherited \
+    trial:ID|NAME|open status:active|suspended. \
     Values can be A,B or PREFIX* or LOW..HIGH or * (any), and ! negates a term, as in \
     zip:75000..79999,733* !franchisee:*";
 

@@ -633,7 +633,6 @@ mod tests {
             ("compare-matrix", "compare"),
             ("pick-group", "matrix"),
             ("again", "refresh"),
-            ("open", "explain"),
             ("filter", "palette"),
         ];
         let map = Keymap::default();

@@ -149,6 +149,8 @@ pub struct Model {
     /// The resource whose endpoints are shown.
     pub resource: Option<ResourceId>,
     pub tree: tree::Tree,
+    pub suggest: suggest::Suggest,
+    pub denials: denies::Denials,
     pub explain: explain::Explain,
     pub audit: audit::Audit,
     pub answers: answers::Output,
@@ -331,8 +333,8 @@ impl Model {
         self.org_record.as_ref()?.default_group.as_ref()
     }
 
-    /// Whether the org's default group is only observed, not enforced (AG-33).
-    pub fn default_observes(&self) -> bool {
+    /// Whether the stores that inherit are open, because the default is not enforced (AG-33).
+    pub fn is_default_open(&self) -> bool {
         self.org_record.as_ref().is_some_and(|org| org.default_observe)
     }
 

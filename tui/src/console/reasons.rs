@@ -1,4 +1,4 @@
-//! Short descriptions of the reason codes of decisions, for display next to the code.
+//! Short descriptions of the reason codes of decisions.
 
 use bailiwick_policy::decide::reason::DecisionReason;
 use bailiwick_policy::decide::request::Reason;
@@ -59,20 +59,4 @@ pub fn describe(code: &str) -> Option<&'static str> {
 /// Why a change was rejected, without the code that programs read.
 pub fn refusal(body: &RejectionBody) -> String {
     format!("{}{}", body.message, examples_in_brackets(body))
-}
-
-/// Formats a reason as `description (code)`, or as the code alone if it is unknown.
-pub fn with_code(code: &str) -> String {
-    describe(code).map_or_else(|| code.to_owned(), |text| format!("{text} ({code})"))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_known_code_is_described_and_an_unknown_one_is_kept() {
-        assert_eq!(with_code("resource_none"), "no grant on the resource (resource_none)");
-        assert_eq!(with_code("added_later"), "added_later");
-    }
 }

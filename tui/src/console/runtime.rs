@@ -448,6 +448,8 @@ pub async fn request(api: &dyn Api, read: Read) -> Result<Response, CallError> {
             rights::load(api, request).await.map(Box::new).map(Response::Rights)
         }
         Read::Usage(request) => read_usage(api, request).await.map(Response::Usage),
+        Read::Suggest(request) => api.call(request).await.map(Box::new).map(Response::Suggest),
+        Read::GroupUsage(request) => api.call(request).await.map(Response::GroupUsage),
         Read::Attachments(request) => {
             attachments::read_all(api, request).await.map(Response::Attachments)
         }

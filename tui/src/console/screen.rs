@@ -135,6 +135,7 @@ views! {
         Rights => rights::SCREEN,
         Review => reviews::rights::SCREEN,
         Import => import::SCREEN,
+        Suggest => suggest::SCREEN,
 }
 
 impl View {

@@ -87,7 +87,7 @@ pub async fn read(
     locales::normalize(reader, org, &mut file, &layout.time_zone_aliases).await?;
     users::resolve(reader, org, &mut file, layout).await?;
     if let Rows::Allocations(rows) = &file.rows {
-        let errors = allocations::check_inherited(reader, org, rows, &file.lines).await?;
+        let errors = allocations::check(reader, org, rows, &file.lines).await?;
         file.errors.extend(errors);
     }
 

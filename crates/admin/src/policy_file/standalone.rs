@@ -14,8 +14,9 @@ use bailiwick_policy::state::State;
 use bailiwick_policy::version::VersionRange;
 use bailiwick_rpc::api::RejectionBody;
 
+use super::open_stores::OpenStores;
 use super::other_org::is_owner;
-use super::{ApplyOptions, Source, load, locate_rejection, plan};
+use super::{ApplyOptions, Source, find_org, load, locate_rejection, plan};
 use crate::yaml::Budget;
 
 /// The organisation of a file that is not an export.
@@ -77,10 +78,13 @@ impl Standalone {
         };
         let preparation = prepare(&source, &state, &org)?;
         run_all(&mut state, &preparation)?;
+        let open = OpenStores::take(&mut source.file);
         let batches = plan(source, &state, &org, ApplyOptions::default())?;
         run_all(&mut state, &batches)?;
+        let opening = open.commands(find_org(&state, &org)?);
+        run_all(&mut state, &opening)?;
         run(&mut state, Actor::System, &Command::Tick { to: now })?;
-        Ok(Self { state, org, operator, commands: [preparation, batches].concat() })
+        Ok(Self { state, org, operator, commands: [preparation, batches, opening].concat() })
     }
 }
 
@@ -117,7 +121,26 @@ fn prepare(
 
 #[cfg(test)]
 mod tests {
+    use bailiwick_policy::report::document::Document;
+
     use super::*;
+
+    #[test]
+    fn ag_33_open_stores_and_trials_are_as_the_file_has_them() {
+        let file = "
+org: {default-group: POS, default-observe: true, default-trial: Instore}
+stores:
+  a: {name: A, group: Instore, observe: true, trial: POS}
+  b: {name: B, group: Instore}
+";
+        let Standalone { state, .. } =
+            Standalone::new(file.as_bytes(), None, Tick(1_750_000_000_000)).unwrap();
+
+        let org = &state.orgs[ORG];
+        let source = load(file.as_bytes(), Budget::LOCAL).unwrap();
+        let document = Document::from_file(source.file, org, false).unwrap();
+        assert_eq!(document.changes(&state, org, false).unwrap(), []);
+    }
 
     #[test]
     fn time_limits_apply_and_approval_is_not_needed() {

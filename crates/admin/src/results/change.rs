@@ -4,7 +4,9 @@ use std::sync::Arc;
 
 use bailiwick_policy::access::{Class, Grant, Levels};
 use bailiwick_policy::ids::{EndpointId, OrgCode, ResourceId, StoreCode};
-use bailiwick_policy::impact::{Impact, ImpactRow, PeopleRow, PlacesRow};
+use bailiwick_policy::impact::{
+    Evidence, Impact, ImpactRow, Loss, LossUsage, PeopleRow, PlacesRow, ResourcePart, Status,
+};
 use bailiwick_policy::model::local_limits::written_changes;
 use bailiwick_policy::object::Delta;
 use bailiwick_policy::risk::{Category, Hazard, HazardKind, Risk, RiskLevel};
@@ -13,6 +15,7 @@ use serde::Serialize;
 
 use super::object::{GrantRecord, ObjectRecord};
 use super::schema;
+use super::time::Timestamp;
 
 /// One object before and after a change. `before` is `None` for a new object, `after` for a
 /// removed one.
@@ -148,6 +151,10 @@ pub struct StoreImpact {
     pub examples: Vec<StoreCode>,
     pub cells_gained: Vec<GrantRecord>,
     pub cells_lost: Vec<GrantRecord>,
+    /// The endpoints gained beyond `cells_gained`, as in a narrowed resource.
+    pub parts_gained: Vec<PartRecord>,
+    /// The endpoints lost beyond `cells_lost`.
+    pub parts_lost: Vec<PartRecord>,
     pub endpoints_gained: u64,
     pub endpoints_lost: u64,
     #[schemars(with = "Vec<String>")]
@@ -173,12 +180,96 @@ impl From<&ImpactRow> for StoreImpact {
             examples: row.examples.clone(),
             cells_gained: row.cells_gained.iter().map(cell).collect(),
             cells_lost: row.cells_lost.iter().map(cell).collect(),
+            parts_gained: row.parts_gained.iter().map(Into::into).collect(),
+            parts_lost: row.parts_lost.iter().map(Into::into).collect(),
             endpoints_gained: row.endpoints_gained,
             endpoints_lost: row.endpoints_lost,
             gained_examples: row.gained_examples.clone(),
             lost_examples: row.lost_examples.clone(),
             later: row.later,
             org: row.org.clone(),
+        }
+    }
+}
+
+/// Some endpoints of one resource and class.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub struct PartRecord {
+    /// Null for endpoints without a resource.
+    #[schemars(with = "Option<String>")]
+    pub resource: Option<ResourceId>,
+    #[schemars(with = "Option<String>")]
+    pub class: Option<Class>,
+    pub endpoints: u64,
+    #[schemars(with = "Vec<String>")]
+    pub examples: Vec<EndpointId>,
+}
+
+impl From<&ResourcePart> for PartRecord {
+    fn from(part: &ResourcePart) -> Self {
+        let (resource, class) = part.resource.clone().unzip();
+        Self { resource, class, endpoints: part.endpoints, examples: part.examples.clone() }
+    }
+}
+
+/// Whether the losses of a change are in use.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub struct LossUsageReport {
+    /// Those in use come first.
+    pub losses: Vec<LossRecord>,
+    /// What the records do not cover, in words.
+    pub caveats: Vec<String>,
+    /// A summary in sentences.
+    pub lines: Vec<String>,
+}
+
+impl From<&LossUsage> for LossUsageReport {
+    fn from(usage: &LossUsage) -> Self {
+        Self {
+            losses: usage.losses.iter().map(Into::into).collect(),
+            caveats: usage.caveats.clone(),
+            lines: usage.lines(usize::MAX).into_iter().map(|(line, _)| line).collect(),
+        }
+    }
+}
+
+/// Something that a change takes away, and what is recorded of its use.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub struct LossRecord {
+    /// A resource and a level, a grant, or the rights of the subjects.
+    pub what: String,
+    /// `in_use`, `may_be_in_use` or `unused`.
+    #[schemars(with = "String")]
+    pub status: Status,
+    /// The reason for the status, such as `other_template`. Later versions may add reasons.
+    #[schemars(with = "String")]
+    pub evidence: Evidence,
+    /// The last recorded use, to the minute.
+    pub last: Option<Timestamp>,
+    /// The start of the period that was examined.
+    pub since: Timestamp,
+    /// The number of stores, users or applications that used it.
+    pub subjects: u64,
+    /// Up to 20 of them.
+    pub examples: Vec<Arc<str>>,
+    /// The number of endpoints. It is 0 for other rights.
+    pub endpoints: u64,
+    #[schemars(with = "Vec<String>")]
+    pub endpoint_examples: Vec<EndpointId>,
+}
+
+impl From<&Loss> for LossRecord {
+    fn from(loss: &Loss) -> Self {
+        Self {
+            what: loss.what.clone(),
+            status: loss.evidence.status(),
+            evidence: loss.evidence,
+            last: loss.last.map(Into::into),
+            since: loss.since.into(),
+            subjects: loss.subjects,
+            examples: loss.examples.clone(),
+            endpoints: loss.endpoints,
+            endpoint_examples: loss.endpoint_examples.clone(),
         }
     }
 }

@@ -32,7 +32,8 @@ pub struct Decision {
     pub revision: Revision,
     /// `None` if the node does not know how stale its state is.
     pub staleness_ms: Option<u64>,
-    /// The reason for which the call would be denied if the access group did not only observe.
+    /// The reason for which the call would be denied by the group on trial, or if the store
+    /// were not open.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub would_deny: Option<String>,
     /// The places to which a permit is limited.

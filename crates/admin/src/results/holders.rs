@@ -136,10 +136,13 @@ impl From<Holder> for PermittedSubject {
     }
 }
 
+/// What follows the source of a permit that the store's access group would deny.
+pub(super) const ONLY_OPEN: &str = ", only because the store is open";
+
 impl PermittedSubject {
     /// One row for each grant. If no grants are known, one row with the reason for the permit.
     pub fn grant_rows(&self) -> Vec<GrantRow<'_>> {
-        let observed = if self.would_deny.is_some() { ", only in observe mode" } else { "" };
+        let observed = if self.would_deny.is_some() { ONLY_OPEN } else { "" };
         if self.grants.is_empty() {
             let place = |id: &String| NamedPlace { id: id.clone(), name: String::new() };
             return vec![GrantRow {

@@ -89,7 +89,9 @@ pub struct ApplicationKey {
 #[derive(Clone, Debug, Serialize)]
 pub struct DefaultGroup {
     pub default_group: Option<GroupId>,
+    /// Whether the stores that inherit are open.
     pub default_observe: bool,
+    pub default_trial: Option<GroupId>,
     pub revision: Revision,
 }
 
@@ -126,10 +128,12 @@ pub enum ItemDetails {
         /// The name of the effective group.
         access_group: Option<Arc<str>>,
         via: Option<Via>,
+        /// The group on trial: the store's own, or the default's.
+        effective_trial: Option<GroupId>,
         tills: u64,
         #[serde(skip_serializing_if = "Option::is_none")]
         break_glass: Option<BreakGlassRecord>,
-        /// Whether the effective group only observes. See [`ItemRecord::with_observing`].
+        /// Whether the store is open. See [`ItemRecord::with_observing`].
         #[serde(skip_serializing_if = "Option::is_none")]
         observing: Option<bool>,
     },
@@ -189,7 +193,7 @@ pub enum ItemDetails {
 
 impl ItemRecord {
     /// Like `from`, but also sets `observing` for a store. A store that inherits the default group
-    /// observes if the default does, which only the organisation's record says.
+    /// is open if the default is, which only the organisation's record says.
     pub fn with_observing(item: &Item, default_observes: bool) -> Self {
         let mut record = Self::from(item);
         if let (Item::Store { store, via, .. }, Some(ItemDetails::Store { observing, .. })) =
@@ -256,13 +260,14 @@ fn details(item: Item) -> Option<ItemDetails> {
         | Item::Concept { stores, below, closed_by, .. } => {
             ItemDetails::TreeNode { stores, below, closed_by }
         }
-        Item::Store { group, via, tills, over, closed_by, .. } => {
+        Item::Store { group, via, trial, tills, over, closed_by, .. } => {
             let (effective_group, access_group) = group.unzip();
             ItemDetails::Store {
                 closed_by,
                 effective_group,
                 access_group,
                 via,
+                effective_trial: trial.map(|(id, _)| id),
                 tills,
                 break_glass: over.as_deref().map(Into::into),
                 observing: None,

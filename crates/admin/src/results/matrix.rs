@@ -11,10 +11,12 @@ use bailiwick_policy::place::Place;
 use bailiwick_policy::report::matrix::{
     Access, Heading, HeadingChange, HeadingKind, MatrixKind, MatrixQuery, MatrixWindow, Span,
 };
+use bailiwick_policy::suggest::GroupUsage;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-pub use self::value::{Cell, CellSource, Value};
+pub use self::value::{Cell, CellSource, Uncalled, Value};
+use super::calls::CoverageReport;
 
 /// A permission matrix.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, JsonSchema)]
@@ -30,6 +32,9 @@ pub struct Matrix {
     pub place: Option<Place>,
     pub columns: Vec<Label>,
     pub rows: Vec<Row>,
+    /// If unused cells are marked: what the records of calls cover.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub coverage: Option<CoverageReport>,
 }
 
 /// A row of a matrix.
@@ -122,6 +127,20 @@ impl Matrix {
         self.columns.iter().map(title).collect()
     }
 
+    /// Marks what no recorded call needs in a matrix of access groups.
+    pub fn mark_unused(&mut self, usage: &GroupUsage) {
+        let Some(class) = self.kind.class() else { return };
+
+        for Row { label, cells } in &mut self.rows {
+            for (group, cell) in cells {
+                let row = (label.kind, label.id.as_str());
+                let access = usage.uncalled(group, class, row, cell.value.access);
+                cell.uncalled = access.map(|access| Uncalled { access, verdict: usage.verdict() });
+            }
+        }
+        self.coverage = Some(CoverageReport::new(&usage.coverage, usage.now));
+    }
+
     /// The rows that stand for an object, rather than group other rows.
     pub fn object_rows(&self) -> impl Iterator<Item = &Row> {
         self.rows.iter().filter(|row| row.label.kind != HeadingKind::Section)
@@ -187,6 +206,7 @@ impl MatrixReader {
             place: self.query.place,
             columns: self.columns.into_values().collect(),
             rows: self.rows.into_values().collect(),
+            coverage: None,
         }
     }
 }

@@ -104,6 +104,7 @@ impl From<&Object> for ObjectFields {
                 active: org.active,
                 default_group: org.default_group.clone(),
                 default_observe: org.default_observe,
+                default_trial: org.default_trial.clone(),
             }),
             Object::Zone(zone) => Self::Zone(TreeNodeRecord {
                 code: zone.code.to_string(),
@@ -164,7 +165,9 @@ pub struct OrgRecord {
     pub name: Name,
     pub active: bool,
     pub default_group: Option<GroupId>,
+    /// Whether the stores that inherit are open.
     pub default_observe: bool,
+    pub default_trial: Option<GroupId>,
 }
 
 /// A zone or a concept.
@@ -185,7 +188,10 @@ pub struct StoreRecord {
     pub active: bool,
     /// The access group allocated to the store itself; `None` if it inherits the default.
     pub group: Option<GroupId>,
+    /// Whether the store is open with its own group.
     pub observe: bool,
+    /// The store's own trial.
+    pub trial: Option<GroupId>,
     pub external_ids: Vec<Arc<str>>,
     /// Decimal degrees, as text so that no digit is lost.
     pub latitude: Option<String>,
@@ -206,6 +212,7 @@ impl From<&Store> for StoreRecord {
             active: store.active,
             group: store.group.clone(),
             observe: store.observe,
+            trial: store.trial.clone(),
             external_ids: details.external_ids,
             latitude: details.latitude_e7.map(format_degrees),
             longitude: details.longitude_e7.map(format_degrees),

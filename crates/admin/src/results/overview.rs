@@ -1,6 +1,6 @@
 //! An organisation's key figures.
 
-use bailiwick_policy::report::overview::{ChangeSummary, Expiry};
+use bailiwick_policy::report::overview::{ChangeSummary, Expiry, GroupShare};
 use bailiwick_rpc::api::{DeniedSubject, OverviewReply, Traffic};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -21,6 +21,9 @@ pub struct OverviewReport {
     /// The active access groups, those with the most stores first.
     pub access_groups: Vec<AccessGroupShare>,
     pub access_groups_total: u64,
+    /// The access groups on trial, each with the stores that try it.
+    pub trials: Vec<AccessGroupShare>,
+    pub trials_total: u64,
     /// The zones and concepts that are themselves suspended.
     pub suspended_places: Vec<SuspendedPlace>,
     pub suspended_places_total: u64,
@@ -50,7 +53,7 @@ pub struct StoreFigures {
     /// Stores that are suspended, or lie in a suspended zone or concept.
     pub closed: u64,
     pub suspended: u64,
-    /// Stores whose access group is in observe mode.
+    /// Stores that are open, because their access group is not enforced. Trials do not count.
     pub observed: u64,
     pub tills: u64,
     /// Active tills of open stores.
@@ -131,12 +134,6 @@ impl From<OverviewReply> for OverviewReport {
     fn from(reply: OverviewReply) -> Self {
         let summary = reply.summary.unwrap_or_default();
         let (stores, users) = (summary.stores, summary.users);
-        let groups = summary.groups.items.into_iter().map(|group| AccessGroupShare {
-            id: group.id.to_string(),
-            name: group.name,
-            stores: group.stores,
-            default: group.is_default,
-        });
         let places = summary.suspended_places.items.into_iter();
         let places =
             places.map(|(place, stores)| SuspendedPlace { place: place.to_string(), stores });
@@ -161,8 +158,10 @@ impl From<OverviewReply> for OverviewReport {
                 suspended: counts.suspended,
                 locked_out: counts.locked_out,
             }),
-            access_groups: groups.collect(),
+            access_groups: summary.groups.items.into_iter().map(Into::into).collect(),
             access_groups_total: summary.groups.total,
+            trials: summary.trials.items.into_iter().map(Into::into).collect(),
+            trials_total: summary.trials.total,
             suspended_places: places.collect(),
             suspended_places_total: summary.suspended_places.total,
             break_glass: summary.break_glass.items.into_iter().map(Into::into).collect(),
@@ -185,6 +184,12 @@ impl From<OverviewReply> for TrafficReport {
     fn from(reply: OverviewReply) -> Self {
         let Traffic { interval_s, checks, denied } = reply.traffic.unwrap_or_default();
         Self { interval_s, checks, denied, silent: reply.silent }
+    }
+}
+
+impl From<GroupShare> for AccessGroupShare {
+    fn from(GroupShare { id, name, stores, is_default }: GroupShare) -> Self {
+        Self { id: id.to_string(), name, stores, default: is_default }
     }
 }
 

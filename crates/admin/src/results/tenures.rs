@@ -9,7 +9,7 @@ use bailiwick_rpc::call::TenuresReply;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::holders::describe;
+use super::holders::{ONLY_OPEN, describe};
 use super::schema;
 use super::time::Timestamp;
 use crate::cell;
@@ -56,7 +56,7 @@ pub struct TenureRow {
     #[schemars(with = "Vec<schema::GrantSource>")]
     pub through: Vec<Source>,
     pub obligations: Vec<String>,
-    /// Whether only observe mode permitted the request.
+    /// Whether the request was permitted only because the store was open.
     pub observed: bool,
     /// The change with which it started, or null if that lies before the searched history.
     pub granted: Option<TenureChange>,
@@ -122,7 +122,7 @@ impl TenureReport {
 impl TenureRow {
     /// What granted the access, in words.
     pub fn source(&self) -> String {
-        describe(&self.through) + if self.observed { ", only in observe mode" } else { "" }
+        describe(&self.through) + if self.observed { ONLY_OPEN } else { "" }
     }
 }
 

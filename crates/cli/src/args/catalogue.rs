@@ -3,7 +3,7 @@
 use bailiwick_policy::access::{Class, Grant, Level};
 use clap::{Args, Subcommand};
 
-use super::{BreakGlass, DefaultVerb, Listing, Suggest};
+use super::{BreakGlass, DefaultVerb, Listing, Suggest, TrialVerb};
 use crate::parse::{MatrixCell, Narrowing, parse_cell, parse_grant, parse_narrowing, parse_switch};
 use std::path::PathBuf;
 
@@ -255,17 +255,23 @@ pub enum GroupVerb {
     /// Manage the default access group, which stores without an allocation inherit
     #[command(subcommand, arg_required_else_help = true)]
     Default(DefaultVerb),
+    /// List, enforce or drop the trials that `store allocate --observe` starts
+    #[command(subcommand, arg_required_else_help = true)]
+    Trial(TrialVerb),
     /// Allocate an access group to stores temporarily, then revert automatically (requires
     /// --reason)
     #[command(
         after_help = "Example:\n  bailiwick --dev access-group break-glass north-7 --group Admin --for 2h --reason 'till software is being replaced'"
     )]
     BreakGlass(BreakGlass),
-    /// Suggest the smallest access group that permits every request in a log
+    /// Suggest the smallest access group that permits the recorded calls of some stores and
+    /// applications (by default, of all), or the calls in a log
     #[command(after_help = "\
 Columns (* = required):  method* path* count
 
 Examples:
+  bailiwick --dev access-group suggest --group POS --narrow
+  bailiwick --dev access-group suggest --where zone:north --since 7d --name 'North lean' --create --dry-run
   bailiwick --dev access-group suggest --log calls.csv --map path=request_path --narrow
   bailiwick --dev access-group suggest --log calls.csv --name Kiosk --create --dry-run")]
     Suggest(Suggest),

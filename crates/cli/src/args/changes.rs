@@ -23,16 +23,24 @@ pub struct Allocate {
     /// Remove the allocation, so that the stores inherit the default group
     #[arg(long)]
     pub clear: bool,
+    /// Put the group on trial: the present group keeps deciding, and `audit denies` counts what
+    /// this one would deny. A store without any group becomes open instead, and may call everything
+    #[arg(long, requires = "group")]
+    pub observe: bool,
+    /// The stores.
+    #[command(flatten)]
+    pub choice: StoreChoice,
+}
+
+/// Stores that are named, or selected by conditions.
+#[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
+pub struct StoreChoice {
     /// Store codes
     #[arg(value_name = "STORE")]
     pub targets: Vec<String>,
     /// Store code (repeatable)
     #[arg(long = "store", value_name = "STORE")]
     pub stores: Vec<String>,
-    /// Use observe mode: requests that the group would deny are permitted, marked `would_deny` and
-    /// listed by `audit denies`
-    #[arg(long, requires = "group")]
-    pub observe: bool,
     /// Select the stores in this zone and its descendants; a store must match all selectors
     #[arg(long, value_name = "ZONE")]
     pub zone: Option<String>,
@@ -47,6 +55,43 @@ pub struct Allocate {
     pub selector: Option<Selector>,
 }
 
+impl StoreChoice {
+    /// Whether the stores depend on the current state.
+    pub fn has_conditions(&self) -> bool {
+        self.zone.is_some()
+            || self.concept.is_some()
+            || self.from_group.is_some()
+            || self.selector.is_some()
+    }
+}
+
+/// Subcommands of `access-group trial`.
+#[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
+pub enum TrialVerb {
+    /// List the access groups that are on trial, or with which stores are open
+    #[command(after_help = "Example:\n  bailiwick --dev access-group trial list")]
+    List,
+    /// Allocate a group where it is on trial: at the given stores, or else everywhere and as the
+    /// default. This also closes the stores that are open with it
+    #[command(
+        after_help = "Example:\n  bailiwick --dev access-group trial enforce Self-checkout --zone germany --dry-run"
+    )]
+    Enforce(Trial),
+    /// End a trial without changing any access: at the given stores, or else everywhere
+    #[command(after_help = "Example:\n  bailiwick --dev access-group trial drop Self-checkout")]
+    Drop(Trial),
+}
+
+/// Arguments of `access-group trial enforce` and `drop`.
+#[derive(Args, Clone, PartialEq, Eq, Debug)]
+pub struct Trial {
+    /// Access group ID or name
+    pub group: String,
+    /// The stores.
+    #[command(flatten)]
+    pub choice: StoreChoice,
+}
+
 /// Subcommands of `access-group default`.
 #[derive(Subcommand, Clone, PartialEq, Eq, Debug)]
 pub enum DefaultVerb {
@@ -55,8 +100,9 @@ pub enum DefaultVerb {
     Set {
         /// Access group ID or name
         group: String,
-        /// Use observe mode: requests that the group would deny are permitted, marked `would_deny`
-        /// and listed by `audit denies`
+        /// Put the group on trial: the present default keeps deciding, and `audit denies` counts
+        /// what this one would deny. Without a default, the inheriting stores become open instead,
+        /// and may call everything
         #[arg(long)]
         observe: bool,
     },

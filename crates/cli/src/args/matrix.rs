@@ -7,6 +7,7 @@ use bailiwick_policy::selector::Selector;
 use clap::{Args, Subcommand};
 
 use super::PlaceName;
+use super::reports::UNUSED;
 use crate::parse::parse_delimiter;
 
 /// Subcommands of `policy matrix`.
@@ -32,6 +33,7 @@ pub enum MatrixVerb {
 Examples:
   bailiwick --dev policy matrix access-groups --rows Coupon --granted-only
   bailiwick --dev policy matrix access-groups --columns POS,Kiosk --differences-only
+  bailiwick --dev policy matrix access-groups --columns POS --granted-only --unused
   bailiwick --dev policy matrix access-groups --config --unfold --csv")]
     AccessGroups {
         /// Show the Config API instead of the Data API
@@ -125,6 +127,10 @@ pub struct MatrixFlags {
     /// Mark the cells that have changed since an earlier revision, and show their earlier values
     #[arg(long, value_name = "REVISION")]
     pub compare_with: Option<u64>,
+    /// For access groups: mark what none of a group's stores and applications has called in this
+    /// many days (30 if no value is given)
+    #[arg(long, value_name = "DAYS", num_args = 0..=1, default_missing_value = UNUSED)]
+    pub unused: Option<u32>,
     /// Print CSV instead of a table
     #[arg(long)]
     pub csv: bool,

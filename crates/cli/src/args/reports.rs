@@ -7,7 +7,7 @@ use bailiwick_policy::moment::length_ms;
 use bailiwick_rpc::api::FeedStart;
 use clap::{Args, Subcommand};
 
-use super::{LayoutFlags, Notify, Watch};
+use super::{CallerArgs, LayoutFlags, Notify, Watch};
 use crate::parse::parse_feed_start;
 use crate::time::{TimeSpec, parse_past, parse_past_until};
 
@@ -122,14 +122,23 @@ pub enum AuditVerb {
         #[arg(value_parser = parse_retention)]
         period: Option<RetentionPeriod>,
     },
-    /// List recent denials, aggregated across all nodes
-    #[command(after_help = "Example:\n  bailiwick --dev audit denies --text needs_write --follow")]
+    /// List the denials of the last 30 days on all nodes, grouped by endpoint, reason and access
+    /// group
+    #[command(
+        after_help = "Examples:\n  bailiwick --dev audit denies --observed\n  bailiwick --dev audit denies --where 'store:north-7 at:\"yesterday 14:02\"' --explain\n  bailiwick --dev audit denies --text needs_write --follow"
+    )]
     Denies(Denies),
     /// Show when grants were last used on any node, to find unused ones
     #[command(
         after_help = "Examples:\n  bailiwick --dev audit usage --of user:bob\n  bailiwick --dev audit usage --unused 90 --json"
     )]
     Usage(Usage),
+    /// Show which endpoints stores and applications were permitted to call, and when last; without
+    /// a selection, for all that you can see
+    #[command(
+        after_help = "Examples:\n  bailiwick --dev audit calls --group POS\n  bailiwick --dev audit calls --where zone:north --since 7d"
+    )]
+    Calls(super::Calls),
     /// Stream changes as they take effect, until interrupted
     #[command(after_help = "Example:\n  bailiwick --dev audit watch --json --from 100")]
     Watch(Watch),
@@ -185,20 +194,30 @@ pub struct Denies {
     /// Filter by text in the subject, method, path or reason
     #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
     pub text: String,
+    /// Filter by a store selector, text, and the keys place, till, user, application, endpoint,
+    /// reason, group, trial, status, since, until and at
+    #[arg(long = "where", value_name = "FILTER")]
+    pub filter: Option<String>,
     /// Show only enforced denials
     #[arg(long, conflicts_with = "observed")]
     pub denied: bool,
-    /// Show only requests that observe mode permitted and would otherwise have been denied
+    /// Show only permitted requests that a trial, or the group of an open store, would deny
     #[arg(long)]
     pub observed: bool,
-    /// Maximum number of rows, newest first
+    /// List the tills and other subjects of the groups, each with a recent path
+    #[arg(long)]
+    pub rows: bool,
+    /// Maximum number of groups or rows, newest first
     #[arg(long, value_name = "N", default_value_t = 50)]
     pub limit: usize,
-    /// Show only requests last denied since a day (2027-03-26, yesterday), a day with a time, or a
-    /// duration ago (30m, 2h, 7d), optionally with a time zone [default zone: UTC]
+    /// Count only denials since a day (2027-03-26, yesterday), a day with a time, or a duration ago
+    /// (30m, 2h, 7d), optionally with a time zone [default zone: UTC]
     #[arg(long, value_name = "TIME", value_parser = parse_past)]
     pub since: Option<TimeSpec>,
-    /// Explain each denial at its own revision, followed by what has changed since
+    /// Count only denials before a time, or up to the end of a day
+    #[arg(long, value_name = "TIME", value_parser = crate::time::parse_past_until, conflicts_with = "follow")]
+    pub until: Option<TimeSpec>,
+    /// Explain each row at its own revision, with the changes that caused and ended the denial
     #[arg(long, conflicts_with = "follow")]
     pub explain: bool,
     /// Keep streaming new denials until interrupted
@@ -209,8 +228,8 @@ pub struct Denies {
 /// Arguments of `audit usage`.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct Usage {
-    /// Show only grants that involve this object: user:ID, user-group:ID, access-group:ID,
-    /// permission-set:ID, role:ID, access-control:ID, application:ID, store:CODE, …
+    /// Show only grants that involve this object, by ID or name: user:ID, user-group:ID,
+    /// access-group:ID, permission-set:ID, role:ID, access-control:ID, application:ID, store:CODE, …
     #[arg(long, value_name = "KIND:ID")]
     pub of: Option<String>,
     /// Show only grants unused for this many days (30 if no value is given); grants created in that
@@ -223,7 +242,7 @@ pub struct Usage {
 }
 
 /// The number of days for `--unused` without a value.
-const UNUSED: &str = "30";
+pub(super) const UNUSED: &str = "30";
 
 /// Arguments of `policy lint`.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
@@ -274,16 +293,26 @@ pub enum LintVerb {
 /// Arguments of `access-group suggest`.
 #[derive(Args, Clone, PartialEq, Eq, Debug)]
 pub struct Suggest {
-    /// Request log (CSV or TSV)
-    #[arg(long, value_name = "FILE")]
-    pub log: PathBuf,
-    /// The format of the file.
+    /// Whose recorded calls count.
+    #[command(flatten)]
+    pub callers: CallerArgs,
+    /// Start of the period: a day (2027-03-26, yesterday), a day with a time, or a duration ago
+    /// (30m, 2h, 7d) [default: 30d, or the whole of a log]
+    #[arg(long, value_name = "TIME", value_parser = parse_past)]
+    pub since: Option<TimeSpec>,
+    /// Read all calls from these files instead: decision logs, or tables (CSV, TSV or a workbook)
+    #[arg(long, value_name = "FILE", num_args = 1.., conflicts_with = "CallerArgs")]
+    pub log: Vec<PathBuf>,
+    /// Also grant the calls that a decision log records as denied
+    #[arg(long, requires = "log")]
+    pub include_denied: bool,
+    /// The format of a table.
     #[command(flatten)]
     pub layout: LayoutFlags,
     /// Name of the access group
     #[arg(long, value_name = "NAME", required_if_eq("create", "true"))]
     pub name: Option<String>,
-    /// Narrow each cell to the endpoints that appear in the log
+    /// Grant only the endpoints that were called, instead of whole cells
     #[arg(long)]
     pub narrow: bool,
     /// Create the suggested access group

@@ -8,7 +8,7 @@ use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
 use bailiwick_policy::report::list::{Item, List};
 use bailiwick_rpc::call::ZoneGroupsRequest;
 
-use super::{bundle, platform, suggest};
+use super::{bundle, platform, suggest, trials};
 use crate::args::{DefaultVerb, Destination, Export, GroupVerb};
 use crate::context::{Context, read};
 use crate::exit::CliError;
@@ -38,6 +38,7 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a GroupVerb) -> Actio
             })
         }
         GroupVerb::Default(verb) => default_action(context, verb),
+        GroupVerb::Trial(verb) => trials::action(context, verb),
         GroupVerb::Suggest(args) => suggest::action(context, args),
         GroupVerb::BreakGlass(args) => Action::commands(platform::break_glass(context, args)),
         GroupVerb::EndBreakGlass { store } => {
@@ -76,9 +77,12 @@ fn default_action<'a>(context: &'a Context<'_>, verb: &'a DefaultVerb) -> Action
         DefaultVerb::Clear => (None, false),
         DefaultVerb::Show => return Action::query(show_default(context)),
     };
-    Action::command(
-        async move { Ok(Command::SetDefault { org: context.org().await?, group, observe }) },
-    )
+    Action::command(async move {
+        if observe {
+            trials::require_support(context).await?;
+        }
+        Ok(Command::SetDefault { org: context.org().await?, group, observe })
+    })
 }
 
 /// Reads a group's cells, and the revision that a command with copies of them depends on.
@@ -99,23 +103,26 @@ async fn current_grants(
 
 async fn show_default(context: &Context<'_>) -> Result<DefaultGroup, CliError> {
     let (item, revision) = context.get(ObjectId::Org(context.org().await?)).await?;
-    let (default_group, default_observe) = match &item {
-        Item::Org { org, .. } => (org.default_group.clone(), org.default_observe),
-        _ => (None, false),
+    let (default_group, default_observe, default_trial) = match &item {
+        Item::Org { org, .. } => {
+            (org.default_group.clone(), org.default_observe, org.default_trial.clone())
+        }
+        _ => (None, false, None),
     };
-    Ok(DefaultGroup { default_group, default_observe, revision })
+    Ok(DefaultGroup { default_group, default_observe, default_trial, revision })
 }
 
 impl Render for DefaultGroup {
     fn render(&self, text: &mut Text) {
         text.line(match &self.default_group {
             Some(group) if self.default_observe => {
-                format!("{group} (observe mode: requests that it would deny are permitted)")
+                format!("{group} (open: requests that it would deny are permitted)")
             }
             Some(group) => group.to_string(),
             None => "none: all requests from stores without an allocated access group are denied"
                 .to_owned(),
         });
+        text.lines(self.default_trial.iter().map(|group| format!("on trial: {group}")));
     }
 }
 

@@ -30,6 +30,7 @@ pub mod schedules;
 pub mod scopes;
 pub mod sets;
 mod suggest;
+mod trials;
 pub mod users;
 
 use std::fmt::Display;

@@ -16,8 +16,15 @@ use crate::output::render::{Render, Text};
 use crate::output::show;
 
 /// Few objects have these fields set, so a table has their columns only if one of its rows does.
-const RARE_FIELDS: [&str; 6] =
-    ["observing", "external_id", "service_account", "allow_search", "managed_by", "labels"];
+const RARE_FIELDS: [&str; 7] = [
+    "trial",
+    "observing",
+    "external_id",
+    "service_account",
+    "allow_search",
+    "managed_by",
+    "labels",
+];
 
 /// A list, with the columns of its table.
 #[derive(Serialize)]
@@ -128,8 +135,9 @@ async fn records(
     Ok(items.iter().zip(attached).map(record).collect())
 }
 
-/// Whether the default access group only observes. It is read only if a store inherits it.
-async fn default_observes(
+/// Whether the stores that inherit the default access group are open. That is read only if one of
+/// the items is such a store.
+pub(crate) async fn default_observes(
     context: &Context<'_>,
     org: Option<&OrgCode>,
     items: &[Item],
@@ -162,7 +170,8 @@ impl Render for ListView {
         };
         let mut columns = self.columns.to_vec();
         columns.retain(|column| !RARE_FIELDS.contains(column) || is_set(column));
-        text.table(&columns, rows.iter().map(|row| show::cells(row, &columns)));
+        let titles: Vec<&str> = columns.iter().copied().map(show::title).collect();
+        text.table(&titles, rows.iter().map(|row| show::cells(row, &columns)));
     }
 
     fn remarks(&self) -> Vec<String> {

@@ -3,18 +3,16 @@
 use std::path::Path;
 
 use bailiwick_admin::export::{ExportKind, ExportTable};
-use bailiwick_policy::ids::{ObjectId, OrgCode};
 use bailiwick_policy::impact::counted;
 use bailiwick_policy::object::AttachmentKind;
-use bailiwick_policy::report::list::{GroupFilter, Item};
+use bailiwick_policy::report::list::GroupFilter;
 use bailiwick_policy::selector::Selector;
-use bailiwick_policy::state::Via;
 use bailiwick_rpc::api::{At, AttachmentsRequest};
 use serde_json::json;
 
 use crate::args::{Destination, Export};
 use crate::commands::bundle;
-use crate::context::{Context, attachments, rows};
+use crate::context::{Context, attachments, read, rows};
 use crate::escape::safe_json;
 use crate::exit::{CliError, Exit};
 use crate::files;
@@ -108,9 +106,7 @@ async fn list(
     if listed.items.is_empty() && (!context.sees_org(&org).await? || is_partial) {
         return Err(CliError::Local(context.none().await.to_owned()));
     }
-    let inherits = |item: &Item| matches!(item, Item::Store { via: Some(Via::Default), .. });
-    let observes =
-        listed.items.iter().any(inherits) && default_observes(context, org.clone()).await?;
+    let observes = read::default_observes(context, Some(&org), &listed.items).await?;
     let attached = if kind.needs_attachments() {
         let org = Some(org.clone());
         let at = At::AtExactly(listed.revision);
@@ -156,9 +152,4 @@ async fn list(
         ));
     }
     Ok(exported)
-}
-
-async fn default_observes(context: &Context<'_>, org: OrgCode) -> Result<bool, CliError> {
-    let (item, _) = context.get(ObjectId::Org(org)).await?;
-    Ok(matches!(item, Item::Org { org, .. } if org.default_observe))
 }

@@ -49,7 +49,7 @@ const GROUPS: [(&str, &str); 9] = [
 ];
 
 /// The commands that change no policy, by their name at any depth.
-const QUERIES: &str = "check compare completions denies diff explain export jobs lint list login \
+const QUERIES: &str = "calls check compare completions denies diff explain export jobs lint list login \
     logout man matrix modules notify privileges report scopes show status stores test tour undone \
     usage verify watch what-can who-can whoami zones";
 

@@ -60,16 +60,10 @@ pub(crate) fn retry_key(
         Subcommand::AccessGroup(GroupVerb::BreakGlass(args)) => {
             ("BreakGlass", break_glass(args)?, None)
         }
-        Subcommand::AccessGroup(GroupVerb::Suggest(Suggest {
-            log,
-            layout,
-            name,
-            narrow,
-            create,
-        })) => {
-            let arguments = record!("AccessGroup",
-                "log": log, "layout": layout, "name": name, "narrow": narrow, "create": create);
-            ("Suggest", arguments, Some(file_digest(log)?))
+        Subcommand::AccessGroup(GroupVerb::Suggest(args)) => {
+            let digests = args.log.iter().map(|log| file_digest(log));
+            let digests = digests.collect::<Option<Vec<_>>>()?;
+            ("Suggest", suggest(args), (!digests.is_empty()).then(|| digests.join(" ")))
         }
         Subcommand::AccessGroup(verb) => ("AccessGroup", access_group(verb)?, None),
         Subcommand::AccessControl(verb) => ("AccessControl", access_control(verb)?, None),
@@ -130,15 +124,29 @@ fn file_digest(file: &Path) -> Option<String> {
 
 /// Only an allocation that selects stores by a condition depends on the current state.
 fn allocate(args: &Allocate) -> Option<String> {
-    let Allocate { group, clear, targets, stores, observe, zone, concept, from_group, selector } =
-        args;
-    if zone.is_none() && concept.is_none() && from_group.is_none() && selector.is_none() {
+    let Allocate { group, clear, observe, choice } = args;
+    let StoreChoice { targets, stores, zone, concept, from_group, selector } = choice;
+    if !choice.has_conditions() {
         return None;
     }
     let record = record!("Allocate",
         "group": group, "clear": clear, "targets": targets, "stores": stores, "observe": observe,
         "zone": zone, "concept": concept, "from_group": from_group);
     Some(with_flag(record, "where", selector))
+}
+
+/// Only a change that selects stores by a condition depends on the current state.
+fn trial(verb: &TrialVerb) -> Option<String> {
+    let (end, Trial { group, choice }) = match verb {
+        TrialVerb::Enforce(args) => ("Enforce", args),
+        TrialVerb::Drop(args) => ("Drop", args),
+        TrialVerb::List => return None,
+    };
+    let StoreChoice { targets, stores, zone, concept, from_group, selector } = choice;
+    let record = record!("Trial",
+        "group": group, "targets": targets, "stores": stores, "zone": zone, "concept": concept,
+        "from_group": from_group, "where": selector);
+    choice.has_conditions().then(|| format!("{end}({record})"))
 }
 
 /// Only a change that selects stores by a condition depends on the current state.
@@ -204,6 +212,27 @@ fn directory_link(args: &LinkArgs) -> String {
         "skip_unknown": skip_unknown, "layout": layout)
 }
 
+fn suggest(args: &Suggest) -> String {
+    let Suggest { callers, since, log, include_denied, layout, name, narrow, create } = args;
+    let CallerArgs { stores, selector, group, applications } = callers;
+
+    let record = match log.split_first() {
+        Some((log, more)) => {
+            let record = record!("AccessGroup",
+                "log": log, "layout": layout, "name": name, "narrow": narrow, "create": create);
+            with_list(record, "more_logs", more)
+        }
+        None => {
+            let stores = Vec::from_iter(stores.iter().map(ToString::to_string));
+            let applications = Vec::from_iter(applications.iter().map(ToString::to_string));
+            record!("Usage",
+                "stores": stores, "where": selector, "group": group, "applications": applications,
+                "name": name, "narrow": narrow, "create": create)
+        }
+    };
+    with_flag(with_flag(record, "since", since), "include_denied", &include_denied.then_some(true))
+}
+
 fn access_group(verb: &GroupVerb) -> Option<String> {
     Some(match verb {
         GroupVerb::Create { name, description, grants, narrowings } => record!("Create",
@@ -214,6 +243,7 @@ fn access_group(verb: &GroupVerb) -> Option<String> {
         GroupVerb::Suspend { group } => record!("Deactivate", "group": group),
         GroupVerb::Resume { group } => record!("Reactivate", "group": group),
         GroupVerb::EndBreakGlass { store } => record!("EndBreakGlass", "store": store),
+        GroupVerb::Trial(verb) => trial(verb)?,
         // `retry_key` encodes these under other names.
         GroupVerb::BreakGlass(_) | GroupVerb::Suggest(_) => return None,
         // The command does not depend on the time or on the current state.

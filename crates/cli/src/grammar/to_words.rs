@@ -3,9 +3,11 @@
 use bailiwick_policy::access::{Class, Grant, Levels, Narrow};
 use bailiwick_policy::action_resource::ActionResource;
 use bailiwick_policy::command::Command;
-use bailiwick_policy::ids::{ObjectId, ResourceId};
+use bailiwick_policy::ids::{ObjectId, ResourceId, StoreCode};
 use bailiwick_policy::moment::moment;
+use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::CredentialKind;
+use bailiwick_policy::trial::TrialEnd;
 
 /// The arguments after `bailiwick`, without the organisation. None if the command has no subcommand
 /// of its own.
@@ -100,9 +102,21 @@ pub fn to_words(command: &Command) -> Option<Vec<String>> {
             }
         }
         Command::RevokeCredential { id } => say(&["credential", "revoke", id.as_str()]),
-        _without_words => return None,
+        wrapped => line.extend(trial_words(&Mutation::from(wrapped))?),
     }
     Some(line)
+}
+
+fn trial_words(mutation: &Mutation) -> Option<Vec<String>> {
+    let Mutation::EndTrial { request, .. } = mutation else { return None };
+    let verb = match request.end {
+        TrialEnd::Enforce => "enforce",
+        TrialEnd::Drop => "drop",
+    };
+
+    let stores = request.stores.iter().flatten().map(StoreCode::as_str);
+    let words = ["access-group", "trial", verb, &*request.group.0].into_iter().chain(stores);
+    Some(words.map(str::to_owned).collect())
 }
 
 fn target_words(verb: &str, target: &ObjectId) -> Option<[String; 3]> {
@@ -177,7 +191,17 @@ pub fn quoted(words: impl IntoIterator<Item: AsRef<str>>) -> String {
 
 #[cfg(test)]
 mod tests {
+    use bailiwick_policy::trial::EndTrial;
+
     use super::*;
+
+    #[test]
+    fn the_end_of_a_trial_names_its_stores() {
+        let stores = Some(vec!["north-7".parse().unwrap()]);
+        let request = EndTrial { group: "Lean".into(), end: TrialEnd::Enforce, stores };
+        let words = to_words(&request.into_command(&"acme".parse().unwrap())).unwrap();
+        assert_eq!(quoted(words), "access-group trial enforce Lean north-7");
+    }
 
     #[test]
     fn words_survive_a_shell() {

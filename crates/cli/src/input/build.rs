@@ -292,11 +292,11 @@ pub fn group(args: &Allocate) -> Option<GroupRef> {
 }
 
 /// Stores, and tills by store and code.
-type Named = (Vec<StoreCode>, Vec<(StoreCode, TillCode)>);
+pub type Named = (Vec<StoreCode>, Vec<(StoreCode, TillCode)>);
 
 /// The stores and tills that an allocation names. Tills can't be allocated; they are passed on so
 /// that the cluster says why (AG-24).
-pub fn named(args: &Allocate) -> Result<Named, CliError> {
+pub fn named(args: &StoreChoice) -> Result<Named, CliError> {
     let (mut stores, mut tills) = (Vec::new(), Vec::new());
     for text in args.targets.iter().chain(&args.stores) {
         let text = text.trim();
@@ -315,16 +315,10 @@ mod tests {
 
     #[test]
     fn ag_24_a_till_named_as_target_goes_to_the_server() {
-        let args = Allocate {
-            selector: None,
-            observe: false,
-            group: Some("POS".to_owned()),
-            clear: false,
+        let args = StoreChoice {
             targets: vec!["north-7".to_owned(), "north-7/t1".to_owned()],
             stores: vec!["store:east-1".to_owned()],
-            zone: None,
-            concept: None,
-            from_group: None,
+            ..StoreChoice::default()
         };
         let (stores, tills) = named(&args).expect("right words");
         assert_eq!(stores.iter().map(StoreCode::as_str).collect::<Vec<_>>(), ["north-7", "east-1"]);

@@ -24,7 +24,7 @@ use serde_json::{Map, Value};
 
 use self::attachments::{ACTIONS, attachment_differences};
 pub(crate) use self::attachments::{attached, table_row};
-pub use self::highlights::highlights;
+pub use self::highlights::{TRIAL_IMPACT, highlights, only_starts_trial};
 pub(crate) use self::rules::related_lines;
 use self::rules::{HOURS, RULES, TESTS};
 
@@ -53,6 +53,22 @@ fn is_meta(field: &str) -> bool {
     matches!(field, "created_by" | "created_at" | "updated_by" | "updated_at" | "revision")
 }
 
+/// The name under which a field is shown. JSON has older names for being open to every call.
+pub(crate) fn title(field: &str) -> &str {
+    match field {
+        "observe" => "open_group",
+        "observing" => "open_access",
+        "default_observe" => "open_default",
+        other => other,
+    }
+}
+
+/// Whether a field says nothing of interest. Few stores are open, so only those mention it.
+fn is_unset(field: &str, value: &Value) -> bool {
+    let is_about_being_open = matches!(field, "observe" | "observing" | "default_observe");
+    blank(value) || is_about_being_open && value.as_bool() == Some(false)
+}
+
 /// The cluster's members.
 pub(crate) fn members(sets: &MemberSets) -> String {
     let list = |ids: &[u64]| ids.iter().map(u64::to_string).collect::<Vec<_>>().join(", ");
@@ -77,6 +93,7 @@ pub(crate) fn columns(first: &Item) -> &'static [&'static str] {
             "active",
             "access_group",
             "via",
+            "trial",
             "observing",
             "tills",
             "labels",
@@ -224,14 +241,17 @@ fn phrase(fields: &Map<String, Value>) -> Option<String> {
 /// One object in full, one line for each field. Only `--json` shows the times.
 pub(crate) fn card(row: &Value) -> Vec<String> {
     let Value::Object(fields) = row else { return vec![word(row)] };
-    let shown =
-        |name: &str, value: &Value| !matches!(name, "created_at" | "updated_at") && !blank(value);
-    let width = fields.iter().filter(|(n, v)| shown(n, v)).map(|(n, _)| n.len()).max().unwrap_or(0);
+    let shown = fields
+        .iter()
+        .filter(|(name, _)| !matches!(name.as_str(), "created_at" | "updated_at"))
+        .filter(|(name, value)| !is_unset(name, value))
+        .map(|(name, value)| (title(name), value));
+    let width = shown.clone().map(|(name, _)| name.len()).max().unwrap_or(0);
     let mut lines = Vec::new();
-    for (name, value) in fields.iter().filter(|(n, v)| shown(n, v)) {
+    for (name, value) in shown {
         match value {
             Value::Array(values)
-                if LINE_BY_LINE.contains(&name.as_str()) || values.iter().any(Value::is_object) =>
+                if LINE_BY_LINE.contains(&name) || values.iter().any(Value::is_object) =>
             {
                 lines.push(format!("{name}:"));
                 lines.extend(values.iter().map(|value| format!("  {}", word(value))));
@@ -333,7 +353,7 @@ fn texts(of: &Object) -> BTreeMap<String, String> {
         .flatten()
         .filter(|(name, value)| !is_meta(name) && !blank(value));
     let mut texts: BTreeMap<String, String> =
-        fields.map(|(name, value)| (name.replace('_', " "), word(value))).collect();
+        fields.map(|(name, value)| (title(name).replace('_', " "), word(value))).collect();
     if let Object::Group(group) = of {
         texts.remove("grants");
         let narrow = |grant: &Grant| {
@@ -358,14 +378,9 @@ fn set_fields(value: &Value) -> Vec<String> {
     let fields = value.as_object().unwrap_or(&none);
     fields
         .iter()
-        .filter(|(name, value)| {
-            !is_meta(name) && !blank(value) && !matches!(name.as_str(), "code" | "id" | "org")
-        })
-        // Few objects observe, so only mention it if one does.
-        .filter(|(name, value)| {
-            !matches!(name.as_str(), "observe" | "default_observe") || value.as_bool() == Some(true)
-        })
-        .map(|(name, value)| format!("{name} {}", word(value)))
+        .filter(|(name, _)| !is_meta(name) && !matches!(name.as_str(), "code" | "id" | "org"))
+        .filter(|(name, value)| !is_unset(name, value))
+        .map(|(name, value)| format!("{} {}", title(name), word(value)))
         .collect()
 }
 
@@ -394,7 +409,7 @@ fn differences(before: &Value, after: &Value) -> Vec<String> {
             _other => {
                 let shown =
                     |v: &Value| if word(v).is_empty() { "none".to_owned() } else { word(v) };
-                lines.push(format!("{name}: {} → {}", shown(then), shown(now)));
+                lines.push(format!("{}: {} → {}", title(name), shown(then), shown(now)));
             }
         }
     }
@@ -480,6 +495,7 @@ mod tests {
             details: None,
             meta: Meta::default(),
             observe: false,
+            trial: None,
         }))
     }
 

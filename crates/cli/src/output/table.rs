@@ -18,14 +18,13 @@ const KEYS: [&str; 5] = ["id", "node", "subject", "method", "path"];
 const MAIN_TEXTS: [&str; 6] = ["at", "change", "changed", "if", "limit", "obligations"];
 const IMPORTANT: [&str; 6] = ["access_group", "active", "name", "revoked", "state", "status"];
 const TIMES: [&str; 3] = ["due", "last", "time"];
-const INCIDENTAL: [&str; 11] = [
+const INCIDENTAL: [&str; 10] = [
     "address",
     "applied",
     "credential",
     "description",
     "email",
     "external_id",
-    "observing",
     "org",
     "service_account",
     "term",

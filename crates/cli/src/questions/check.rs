@@ -170,12 +170,15 @@ pub(crate) async fn current_decision(
     Ok((reply.current.revision >= since).then(|| CurrentDecision::from(&reply)))
 }
 
-/// Describes a current decision, as in `permitted since r42: allocate store:north-7, by Ada …`.
-pub(crate) fn current_line(now: &CurrentDecision) -> String {
-    match &now.cause {
+/// Describes the changes that led to a past decision and to the current one, as in
+/// `permitted since r42: allocate store:north-7, by Ada …`.
+pub(crate) fn history_lines(now: &CurrentDecision) -> Vec<String> {
+    let past = now.origin.iter().map(|past| format!("{}: {}", past.summary, past.cause));
+    let current = match &now.cause {
         Some(cause) => format!("{}: {cause}", now.summary),
         None => now.summary.clone(),
-    }
+    };
+    past.chain([current]).collect()
 }
 
 /// Validates the flags and builds the request.
@@ -344,14 +347,14 @@ impl Render for CheckResult {
                 text.line("stale: the node cannot confirm that this policy is still current");
             }
             if let Some(reason) = &decision.would_deny {
-                text.line(format!("would deny: {reason} (the access group is in observe mode)"));
+                text.line(format!("would deny: {reason} (the store has a trial, or is open)"));
             }
         }
         text.lines(obligation_lines(decision));
         if view.is_explain {
             text.line(freshness(decision));
         }
-        text.lines(view.now.iter().map(current_line));
+        text.lines(view.now.iter().flat_map(history_lines));
     }
 
     fn remarks(&self) -> Vec<String> {

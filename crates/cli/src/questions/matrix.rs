@@ -11,7 +11,7 @@ use bailiwick_admin::results::matrix::{Matrix, MatrixReader};
 use bailiwick_policy::ids::Revision;
 use bailiwick_policy::impact::counted;
 use bailiwick_policy::report::matrix::{Folding, MatrixQuery};
-use bailiwick_rpc::api::{At, MatrixRequest};
+use bailiwick_rpc::api::{At, GroupUsageRequest, MatrixRequest};
 use serde::Serialize;
 use serde_json::json;
 
@@ -64,9 +64,12 @@ pub(crate) async fn matrix(
 
     let is_csv = !json && (flags.csv || flags.delimiter.is_some() || flags.out.is_some());
     let built_ins = BuiltIns::all_if(flags.built_in || json || is_csv);
-    let matrix = read(context, verb, built_ins).await?;
+    let mut matrix = read(context, verb, built_ins).await?;
 
     let mut remarks = Vec::new();
+    if let Some(days) = flags.unused {
+        remarks.push(mark_unused(context, &mut matrix, days).await?);
+    }
     if flags.rows.is_empty() || flags.columns.is_empty() {
         remarks.extend(built_ins.hint().map(str::to_owned));
     }
@@ -129,6 +132,23 @@ async fn read(
         reader.add(reply.window);
     }
     Ok(reader.finish(revision, compare_with))
+}
+
+/// Marks the unused cells, and returns what the marks mean.
+async fn mark_unused(
+    context: &Context<'_>,
+    matrix: &mut Matrix,
+    days: u32,
+) -> Result<String, CliError> {
+    if matrix.kind.class().is_none() {
+        let message = "--unused applies only to access groups: use `audit usage --unused`";
+        return Err(CliError::Usage(message.to_owned()));
+    }
+
+    let request = GroupUsageRequest { org: Some(context.org().await?), days, at: context.at() };
+    let usage = context.api.call(request).await?;
+    matrix.mark_unused(&usage);
+    Ok(usage.describe())
 }
 
 /// Adds a byte order mark if needed. Without one, some spreadsheets assume a legacy encoding.

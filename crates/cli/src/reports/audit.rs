@@ -71,6 +71,7 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a AuditVerb) -> Actio
         AuditVerb::Denies(args) if args.follow => Action::Follow(Follow::Denies(args)),
         AuditVerb::Denies(args) => Action::query(denies::list(context, args)),
         AuditVerb::Usage(args) => Action::query(usage::usage(context, args)),
+        AuditVerb::Calls(args) => Action::query(super::calls::list(context, args)),
         AuditVerb::Watch(args) => Action::Follow(Follow::Changes(args)),
         AuditVerb::Notify(args) => Action::Follow(Follow::Notices(args)),
         AuditVerb::Show { revision } => Action::query(show_entry(context, Revision(*revision))),

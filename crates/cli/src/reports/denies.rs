@@ -1,16 +1,17 @@
-//! The `audit denies` command: the requests that the nodes have denied recently, or would have
-//! denied without observe mode.
+//! The `audit denies` command: the requests that the nodes have denied, or that a trial or an open
+//! store's group would deny.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bailiwick_admin::results::denies::{DeniedCall, DeniesReport};
+use bailiwick_admin::results::denies::{DeniedCall, DeniedGroup, DeniesReport};
 use bailiwick_policy::action_resource::{failed_rule, failed_test};
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::impact::counted;
 use bailiwick_rpc::api::{
-    At, CheckContext, CheckRequest, DENIES_MAX, Denial, DenialsReply, DenialsRequest,
+    ApiError, At, CheckContext, CheckRequest, DENIES_MAX, Denial, DenialKey, DenialsReply,
+    DenialsRequest,
 };
 use bailiwick_rpc::call::ExplainRequest;
 use serde::Serialize;
@@ -24,7 +25,7 @@ use crate::exit::{CliError, Exit};
 use crate::output::out::Out;
 use crate::output::render::{Render, Text};
 use crate::output::show::node_list;
-use crate::questions::check::{current_decision, current_line};
+use crate::questions::check::{current_decision, history_lines};
 use crate::reports::watch;
 use crate::time::moment;
 
@@ -33,7 +34,8 @@ const ASK_AGAIN: Duration = Duration::from_secs(2);
 /// How long following goes on without an answer, unless `--deadline` says otherwise.
 const SILENCE_MAX: Duration = Duration::from_secs(60);
 
-const COLUMNS: [&str; 8] =
+const GROUP_COLUMNS: [&str; 6] = ["request", "count", "stores", "reason", "access group", "last"];
+const ROW_COLUMNS: [&str; 8] =
     ["last", "count", "subject", "method", "path", "reason", "revision", "first"];
 
 type Key = (String, String, String, Option<String>, String, bool);
@@ -83,19 +85,50 @@ pub(crate) struct DeniesView {
     #[serde(flatten)]
     report: DeniesReport,
     #[serde(skip)]
-    is_explained: bool,
+    layout: Layout,
+    /// What the report lacks.
+    #[serde(skip)]
+    missing: Vec<String>,
 }
 
-/// Reads the recently denied calls.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Layout {
+    Groups,
+    Rows,
+    Explanations,
+}
+
+/// Reads the denied calls.
 pub(crate) async fn list(context: &Context<'_>, args: &Denies) -> Result<DeniesView, CliError> {
     let request = request(context, args, args.limit).await?;
-    let mut report = DeniesReport::from(context.api.call(request).await?);
+    let reply = read(context, request).await?;
+
+    let layout = match reply.is_grouped {
+        _ if args.explain => Layout::Explanations,
+        true if !args.rows => Layout::Groups,
+        true | false => Layout::Rows,
+    };
+    let missing = missing(&reply);
+
+    let mut report = DeniesReport::from(reply);
     if args.explain {
         for row in &mut report.rows {
             explain(context, row).await?;
         }
     }
-    Ok(DeniesView { report, is_explained: args.explain })
+    Ok(DeniesView { report, layout, missing })
+}
+
+/// Fails if the node has ignored a part of the request, as one of release 0.1.4 does.
+async fn read(context: &Context<'_>, request: DenialsRequest) -> Result<DenialsReply, CallError> {
+    let needs_groups = !request.filter.is_empty() || request.until.is_some();
+    let reply = context.api.call(request).await?;
+
+    if needs_groups && !reply.is_grouped {
+        let message = "the node is too old for --where and --until: upgrade it, or use --text";
+        return Err(CallError::Api(ApiError::new(ApiError::UNSUPPORTED, message)));
+    }
+    Ok(reply)
 }
 
 /// Says which test a recorded request has failed, if any. Deciding the request again cannot tell,
@@ -106,7 +139,7 @@ pub(crate) fn describe_failed_test(path: &str) -> Option<String> {
     Some(format!("the request failed the test `{test}`{rule}; its values are not recorded"))
 }
 
-/// Adds to a row why it was denied at its revision, and the current decision.
+/// Adds to a row why it was denied at its revision, the remedy, and the current decision.
 async fn explain(context: &Context<'_>, row: &mut DeniedCall) -> Result<(), CliError> {
     if let Some(sentence) = describe_failed_test(&row.path) {
         row.sentence = Some(sentence);
@@ -128,11 +161,14 @@ async fn explain(context: &Context<'_>, row: &mut DeniedCall) -> Result<(), CliE
         // The recorded request lacks some details, such as an instance's owner, that may matter.
         let reason = then.reply.would_deny.as_deref().unwrap_or(then.reply.reason_and_detail().0);
         let then = then.explanation.filter(|_| reason == row.reason);
-        let Some(then) = then else { return Ok((None, None)) };
-        Ok::<_, CallError>((Some(then.sentence), current_decision(context, request).await?))
+        let Some(then) = then else { return Ok((None, None, None)) };
+
+        let remedy = then.remedies.into_iter().next().map(|remedy| remedy.text);
+        let now = current_decision(context, request).await?;
+        Ok::<_, CallError>((Some(then.sentence), remedy, now))
     };
     match answers.await {
-        Ok(answers) => (row.sentence, row.now) = answers,
+        Ok(answers) => (row.sentence, row.remedy, row.now) = answers,
         Err(error) if error.is_temporary() => return Err(error.into()),
         // One row that cannot be explained must not hide the others.
         Err(error) => row.sentence = Some(format!("of {} (cannot explain: {error})", row.reason)),
@@ -150,7 +186,7 @@ pub(crate) async fn follow(
     let (mut printed, mut silent, mut is_first) = (Printed::default(), Vec::<u64>::new(), true);
     let request = request(context, args, DENIES_MAX).await?;
     loop {
-        let reply = context.api.call(request.clone()).await;
+        let reply = read(context, request.clone()).await;
         if let Some(reply) = patience.hear(reply).await? {
             if silent != reply.silent {
                 out.note(&silence(&reply.silent))?;
@@ -172,7 +208,7 @@ pub(crate) async fn follow(
     }
 }
 
-/// The properties by which calls are counted together.
+/// What tells a row from the others in one reply.
 pub fn key(row: &Denial) -> Key {
     let Denial { subject, method, path, place, reason, observed, .. } = row.clone();
     (subject, method, path, place, reason, observed)
@@ -183,30 +219,76 @@ async fn request(
     args: &Denies,
     max: usize,
 ) -> Result<DenialsRequest, CliError> {
-    let observed = if args.observed { Some(true) } else { args.denied.then_some(false) };
-    let since = context.instant("--since", args.since.as_ref(), &Concerned::default()).await?;
-    Ok(DenialsRequest { org: context.org.clone(), text: args.text.clone(), max, observed, since })
+    let concerned = Concerned::default();
+    Ok(DenialsRequest {
+        org: context.org.clone(),
+        text: args.text.clone(),
+        filter: args.filter.clone().unwrap_or_default(),
+        group: None,
+        max,
+        observed: if args.observed { Some(true) } else { args.denied.then_some(false) },
+        since: context.instant("--since", args.since.as_ref(), &concerned).await?,
+        until: context.instant("--until", args.until.as_ref(), &concerned).await?,
+    })
 }
 
 impl Render for DeniesView {
     fn render(&self, text: &mut Text) {
         let report = &self.report;
-        if report.rows.is_empty() {
-            text.note("no denials");
-        } else if self.is_explained {
-            text.lines(report.rows.iter().flat_map(explanation_lines));
-        } else {
-            text.table(&COLUMNS, report.rows.iter().map(cells));
+        match self.layout {
+            _ if report.rows.is_empty() => text.note("no denials"),
+            Layout::Groups => text.table(&GROUP_COLUMNS, report.groups.iter().map(group_cells)),
+            Layout::Rows => text.table(&ROW_COLUMNS, report.rows.iter().map(cells)),
+            Layout::Explanations => text.lines(report.rows.iter().flat_map(explanation_lines)),
         }
+
+        let (listed, total, noun) = match self.layout {
+            Layout::Groups => (report.groups.len(), report.groups_total, "groups"),
+            Layout::Rows | Layout::Explanations => (report.rows.len(), report.rows_total, "rows"),
+        };
+        if total > listed as u64 {
+            text.note(format!("the latest {listed} of {total} {noun}: use --where or --limit"));
+        }
+        if self.layout == Layout::Groups && listed > 0 {
+            text.note("--rows lists the tills and other subjects");
+        }
+
         let (since, nodes) = (moment(report.since), node_list(&report.answered_by));
         text.note(format!("recorded since {since} on {nodes}"));
         if report.visible_only {
             text.note("the list has only the subjects that you are permitted to see");
         }
-        for line in missing(&report.silent, report.dropped) {
+        for line in &self.missing {
             text.note(line);
         }
     }
+}
+
+fn group_cells(group: &DeniedGroup) -> Vec<String> {
+    let latest = &group.latest;
+    let request = if group.resource == DenialKey::UNKNOWN {
+        format!("unknown, such as {} {}", latest.method, latest.path)
+    } else {
+        format!("{} {}", group.method, group.resource)
+    };
+    let access_group = group.access_group_name.as_ref().or(group.access_group.as_ref());
+
+    vec![
+        request,
+        group.count.to_string(),
+        group.stores.to_string(),
+        reason_cell(latest),
+        access_group.cloned().unwrap_or_default(),
+        moment(latest.last),
+    ]
+}
+
+/// What the requests of a group were for.
+pub fn describe_request(key: &DenialKey) -> String {
+    if key.is_unknown() {
+        return "unknown paths or subjects".to_owned();
+    }
+    format!("{} {}", key.method, key.resource)
 }
 
 fn explanation_lines(row: &DeniedCall) -> Vec<String> {
@@ -221,7 +303,10 @@ fn explanation_lines(row: &DeniedCall) -> Vec<String> {
         Some(sentence) => format!("  denied at {at} because {sentence}"),
         None => format!("  denied at {at}: {}", row.reason),
     });
-    lines.extend(row.now.iter().map(|now| format!("  {}", current_line(now))));
+    lines.extend(row.now.iter().flat_map(history_lines).map(|line| format!("  {line}")));
+
+    let is_over = row.now.as_ref().is_some_and(|now| now.changed_at.is_some());
+    lines.extend(row.remedy.iter().filter(|_| !is_over).map(|text| format!("  remedy: {text}")));
     lines
 }
 
@@ -238,17 +323,24 @@ impl Render for DeniedCall {
     }
 }
 
-/// Describes what a report lacks: denials on nodes that didn't answer, and those not recorded.
-pub fn missing(silent: &[u64], dropped: u64) -> Vec<String> {
+/// Describes what a reply lacks: the denials on nodes that did not answer, those not recorded, and
+/// exact counts.
+pub fn missing(reply: &DenialsReply) -> Vec<String> {
     let mut lines = Vec::new();
-    if !silent.is_empty() {
-        lines.push(silence(silent));
+    if !reply.silent.is_empty() {
+        lines.push(silence(&reply.silent));
     }
-    if dropped > 0 {
+    if reply.dropped > 0 {
         lines.push(format!(
             "{} not listed because the denial table was full",
-            counted(dropped, "more denial")
+            counted(reply.dropped, "more denial")
         ));
+    }
+    if reply.is_approximate {
+        lines.push("counts are estimates: nodes count by the hour, then by the day".to_owned());
+    }
+    if !reply.is_grouped && !reply.rows.is_empty() {
+        lines.push("the node is too old to group denials or to apply a filter".to_owned());
     }
     lines
 }
@@ -263,19 +355,23 @@ fn silence(silent: &[u64]) -> String {
     )
 }
 
-fn cells(row: &DeniedCall) -> Vec<String> {
-    let reason = if row.observed {
-        format!("{} (permitted in observe mode)", row.reason)
+fn reason_cell(row: &DeniedCall) -> String {
+    if row.observed {
+        format!("{} ({}: permitted)", row.reason, row.mode)
     } else {
         row.reason.clone()
-    };
+    }
+}
+
+fn cells(row: &DeniedCall) -> Vec<String> {
+    let others = if row.other_requests.is_empty() { "" } else { " and others" };
     vec![
         moment(row.last),
         row.count.to_string(),
         row.subject.clone(),
         row.method.clone(),
-        path_and_place(row),
-        reason,
+        path_and_place(row) + others,
+        reason_cell(row),
         row.revision.map(|revision| revision.to_string()).unwrap_or_default(),
         moment(row.first),
     ]

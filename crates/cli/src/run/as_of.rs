@@ -101,6 +101,7 @@ fn ensure_reads_the_past(context: &Context<'_>, subcommand: &Subcommand) -> Resu
         Subcommand::Cluster(ClusterVerb::Catalogue(CatalogueVerb::Show)) => Ok(()),
         Subcommand::AccessGroup(GroupVerb::Suggest(_))
         | Subcommand::Audit(AuditVerb::Usage(_) | AuditVerb::Watch(_) | AuditVerb::Notify(_))
+        | Subcommand::Audit(AuditVerb::Calls(_))
         | Subcommand::Cluster(_)
         | Subcommand::Import(_)
         | Subcommand::Policy(PolicyVerb::Lint(_))

@@ -6,16 +6,19 @@ use std::time::Duration;
 
 use bailiwick_pdp::Error;
 use bailiwick_pdp::consistency::{ReadError, ReadView};
+use bailiwick_pdp::denials::{Part, Query, Table};
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::decide::request::Reason;
-use bailiwick_policy::ids::{CredentialId, OrgCode, Revision, Tick};
+use bailiwick_policy::ids::{EndpointId, OrgCode, Revision, Tick};
 use bailiwick_policy::lint::Finding;
+use bailiwick_policy::report::calls::Caller;
 use bailiwick_policy::report::fleet::Contacts;
 use bailiwick_policy::report::list::Item;
 use bailiwick_policy::state::{OrgState, State};
 use bailiwick_policy::usage::Used;
 use bailiwick_reads::audit::MemoryLog;
+use bailiwick_reads::calls::{CallTable, NodeCalls, RecordsRequest};
 use bailiwick_reads::usage::MarksReply;
 use bailiwick_reads::{AuditJob, Context, Host, Job, NodeInfo};
 use bailiwick_rpc::api::*;
@@ -38,11 +41,18 @@ struct FakeHost {
     refused: Vec<Denial>,
     used: Vec<(String, Tick)>,
     is_usage_complete: bool,
+    calls: CallTable,
     dead: Vec<u64>,
     contacts: Contacts,
 }
 
 impl Fake {
+    /// Records a permitted call of an endpoint, such as `GET /v2/customers/{}`.
+    pub fn record_call(&self, org: &str, caller: &Caller, endpoint: &str, at: Tick) {
+        let endpoint: EndpointId = endpoint.parse().expect("an endpoint");
+        self.calls.borrow_mut().record(&self.state.borrow().orgs[org], caller, [&endpoint], at);
+    }
+
     /// Authenticates the caller, and captures the inputs of a read.
     pub(super) fn context(&self) -> Result<Context, CallError> {
         let latest = self.latest();
@@ -57,6 +67,7 @@ impl Fake {
             refused: self.refused.borrow().clone(),
             used: self.used.borrow().clone(),
             is_usage_complete: self.is_usage_complete.get(),
+            calls: self.calls.borrow().clone(),
             dead: self.dead.borrow().clone(),
             contacts: self.contacts.borrow().clone(),
         }))
@@ -142,24 +153,17 @@ impl Host for FakeHost {
         })
     }
 
-    fn denials(
-        &self,
-        request: DenialsRequest,
-        _: Option<CredentialId>,
-    ) -> BoxFuture<'_, Result<Vec<DenialsReply>, Error>> {
+    fn denials(&self, query: Query) -> BoxFuture<'_, Result<(Vec<Part>, Vec<u64>), Error>> {
         Box::pin(async move {
-            let is_selected = |row: &&Denial| {
-                let fields = [&row.subject, &row.path, &row.reason, &row.method];
-                fields.iter().any(|field| field.contains(&request.text))
-                    && request.observed.is_none_or(|observed| row.observed == observed)
-            };
-            Ok(vec![DenialsReply {
-                rows: self.refused.iter().filter(is_selected).cloned().collect(),
-                answered_by: (1..=3).filter(|id| !self.dead.contains(id)).collect(),
-                silent: self.dead.clone(),
-                since: self.ago(3_540_000),
-                ..DenialsReply::default()
-            }])
+            let org = query.org.as_ref().expect("an organisation");
+            // A test may date a denial ahead of the cluster's time.
+            let now = self.refused.iter().map(|row| row.last).fold(self.now, Tick::max);
+
+            let mut table = Table::new(self.ago(3_540_000));
+            table.import(&self.latest, org, (&self.refused, 0), now);
+            let mut part = table.select(&query, now, |_, _| true);
+            part.answered_by = (1..=3).filter(|id| !self.dead.contains(id)).collect();
+            Ok((vec![part], self.dead.clone()))
         })
     }
 
@@ -186,6 +190,15 @@ impl Host for FakeHost {
                 vec![first, MarksReply { window: window(2, 2_000, 0), marks: Vec::new() }],
                 vec![3],
             ))
+        })
+    }
+
+    fn calls(
+        &self,
+        request: RecordsRequest,
+    ) -> BoxFuture<'_, Result<(Vec<NodeCalls>, Vec<u64>), Error>> {
+        Box::pin(async move {
+            Ok((vec![self.calls.answer(1, &self.latest.state, &request)], self.dead.clone()))
         })
     }
 

@@ -27,6 +27,7 @@ use bailiwick_policy::preview::preview;
 use bailiwick_policy::report::fleet::Contacts;
 use bailiwick_policy::schedule::{Failure, ScheduleId};
 use bailiwick_policy::state::{OrgState, State};
+use bailiwick_reads::calls::CallTable;
 use bailiwick_reads::outcome::to_reply;
 use bailiwick_reads::preview::preview_digest;
 use bailiwick_rpc::api::*;
@@ -121,13 +122,15 @@ pub struct Fake {
     pub refused: Shared<Vec<Denial>>,
     /// The audit.
     pub rows: Shared<Vec<AuditRow>>,
-    /// The next answers of the deny feed.
+    /// The next replies about denials.
     pub denies: Shared<VecDeque<Result<DenialsReply, CallError>>>,
     /// Used grants as text, and when each was last used.
     pub used: Shared<Vec<(String, Tick)>>,
     /// Whether every node has recorded all uses. Otherwise node 1 has missed some, and node 3 does
     /// not reply.
     pub is_usage_complete: Shared<bool>,
+    /// The recorded calls. The nodes in `dead` are gaps in them.
+    pub calls: Shared<CallTable>,
     /// Directory of job files.
     pub jobs: tempfile::TempDir,
     pub health: tokio::sync::watch::Sender<Health>,
@@ -171,6 +174,7 @@ impl Fake {
             denies: Shared::default(),
             used: Shared::default(),
             is_usage_complete: Shared::default(),
+            calls: Shared::new(CallTable::new(Tick(0))),
             jobs: tempfile::tempdir().expect("a folder"),
             health: tokio::sync::watch::Sender::new(Health {
                 node: Some(1),
@@ -339,8 +343,15 @@ impl Fake {
         let observed = explanation.would_deny.is_some();
         let reason = explanation.would_deny.unwrap_or(explanation.reason);
         if observed || reason.verdict() == Verdict::Deny {
+            let state = self.org(org);
+            let store = till.split_once('/').and_then(|(store, _)| state.stores.get(store));
+            let is_trial = observed && store.is_some_and(|store| state.trial_of(store).is_some());
+            let access_group = explanation.denying_group().map(|(group, _)| group.clone());
             self.refused.borrow_mut().push(Denial {
                 place: None,
+                other_requests: Vec::new(),
+                access_group,
+                is_trial,
                 revision: Some(self.revision()),
                 subject: subject.to_string(),
                 method: method.to_owned(),

@@ -185,6 +185,47 @@ fn a_past_denial_is_explained_at_its_revision_followed_by_the_change_since() {
 }
 
 #[test]
+fn a_past_denial_cites_the_store_that_was_asked_about() {
+    let fake = Fake::acme();
+    done(&fake, "--org acme access-group create Lean");
+    for store in ["ayr", "deal", "york"] {
+        done(&fake, &format!("--org acme store create {store} --name {store}"));
+    }
+    done(&fake, "--org acme store allocate --group Admin ayr deal york --yes");
+    done(&fake, "--org acme store allocate --group Lean ayr deal york --yes");
+    let denied = fake.revision();
+    done(&fake, &format!("--org acme undo {denied} --yes"));
+
+    let explain = format!("explain store:deal POST /v2/customers --at at_exactly={denied}");
+    let text = shelled(&fake, &format!("--org acme {explain}")).stdout;
+    for start in [format!("denied since r{denied}: "), "permitted since ".to_owned()] {
+        let line = text.lines().find(|line| line.starts_with(&start)).unwrap_or_default();
+        assert!(line.contains("deal") && !line.contains("york") && !line.contains("ayr"), "{text}");
+    }
+}
+
+#[test]
+fn denials_are_listed_by_group_or_by_row() {
+    let fake = Fake::acme();
+    fake.call_endpoint("acme", "north-7/t1", "GET", "/v2/nothing/1", 3);
+    fake.call_endpoint("acme", "north-7/t1", "GET", "/v2/nothing/2", 4);
+
+    let groups = done(&fake, "--org acme audit denies --where store:north-7").stdout;
+    assert!(
+        groups.contains("unknown, such as GET /v2/nothing/2") && groups.contains(" 7 "),
+        "{groups}"
+    );
+    let rows = done(&fake, "--org acme audit denies --rows").stdout;
+    assert!(rows.contains("till:north-7/t1") && rows.contains("/2 and others"), "{rows}");
+    assert!(done(&fake, "--org acme audit denies --until 1h").stderr.starts_with("no denials"));
+
+    // A node of release 0.1.4 would answer as if there were no filter.
+    fake.denies.borrow_mut().push_back(Ok(bailiwick_rpc::api::DenialsReply::default()));
+    let seen = bailiwick(&fake, "--org acme audit denies --where store:north-7");
+    assert!(seen.exit != Exit::Done && seen.stderr.contains("too old"), "{seen:?}");
+}
+
+#[test]
 fn denials_name_their_revision_and_are_filtered_by_time() {
     let fake = Fake::acme();
     fake.call_endpoint("acme", "north-7/t1", "GET", "/v2/nothing", 3);

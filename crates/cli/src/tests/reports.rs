@@ -250,7 +250,7 @@ fn denied(count: u64, observed: bool) -> DenialsReply {
         silent: vec![3],
         since: Tick(1_600_000_000_000),
         dropped: 4,
-        visible_only: false,
+        ..DenialsReply::default()
     }
 }
 
@@ -264,8 +264,7 @@ fn denials_name_who_was_silent_and_what_is_missing() {
     ]);
     let seen = done(&fake, "audit denies --text x");
     assert!(
-        seen.stdout.contains("needs_write (permitted in observe mode)")
-            && !seen.stdout.contains('\u{1b}'),
+        seen.stdout.contains("needs_write (open: permitted)") && !seen.stdout.contains('\u{1b}'),
         "{}",
         seen.stdout
     );
@@ -590,33 +589,15 @@ fn ag_27_a_group_is_deactivated_only_when_no_store_has_it() {
 #[test]
 fn ag_31_the_stores_of_a_group_say_where_they_have_it_from() {
     let fake = Fake::acme();
-    done(&fake, "store allocate --group POS --observe north-7");
+    done(&fake, "store allocate --group POS north-7");
     let seen = done(&fake, "access-group stores POS");
     assert_eq!(
         seen.stdout,
-        "code,name,zone,concept,active,access_group,via,observing,break_glass,external_ids,latitude,longitude,time_zone,language,currency\neast-1,Cromer,east,,true,POS,default,false,,,,,,,\nnorth-7,Hexham,north,,true,POS,explicit,true,,,,,,,\nnorth-8,Alnwick,north,,true,POS,default,false,,,,,,,\n"
+        "code,name,zone,concept,active,access_group,via,observing,break_glass,external_ids,latitude,longitude,time_zone,language,currency\neast-1,Cromer,east,,true,POS,default,false,,,,,,,\nnorth-7,Hexham,north,,true,POS,explicit,false,,,,,,,\nnorth-8,Alnwick,north,,true,POS,default,false,,,,,,,\n"
     );
     let path = fake.jobs.path().join("stores.csv");
     done(&fake, &format!("access-group stores pos --out {}", path.display()));
     assert_eq!(std::fs::read_to_string(path).ok(), Some(seen.stdout));
-}
-
-#[test]
-fn ag_33_what_observes_is_said_wherever_it_is_shown() {
-    let fake = Fake::acme();
-    done(&fake, "access-group create Nothing --grant Customer:config=R");
-    done(&fake, "access-group default set Nothing --observe");
-    assert!(done(&fake, "access-group default show").stdout.contains("(observe mode"));
-    assert_eq!(done(&fake, "store show north-8 --json").field("observing"), "true");
-    let listed = done(&fake, "store list").stdout;
-    assert!(listed.lines().next().is_some_and(|head| head.contains("OBSERVING")), "{listed}");
-    let question = "till:north-7/t1 POST /v2/customers";
-    let seen = done(&fake, &format!("check {question}"));
-    assert!(seen.stdout.contains("would deny: resource_none"), "{}", seen.stdout);
-    assert_eq!(
-        done(&fake, &format!("explain {question} --json")).field("would_deny"),
-        "resource_none"
-    );
 }
 
 #[test]

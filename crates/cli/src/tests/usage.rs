@@ -89,7 +89,30 @@ fn what_is_no_object_is_refused_by_name() {
         seen.stderr
     );
     assert_eq!(bailiwick(&fake, "--org acme audit usage --unused soon").exit, Exit::Usage);
-    assert!(
-        done(&fake, "--org acme audit usage --of user:nobody").stderr.starts_with("no results\n")
-    );
+}
+
+#[test]
+fn an_object_of_any_kind_is_found_by_name_and_an_unknown_one_is_an_error() {
+    let fake = used();
+    done(&fake, "access-group create Till_lean --grant Customer=R");
+    done(&fake, "store allocate north-7 --group till-lean");
+    let rows = |object: &str| done(&fake, &format!("audit usage --of {object}")).stdout;
+
+    for (name, id) in [
+        ("access-group:Till_lean", "access-group:till-lean"),
+        ("user-group:Service_desk", "user-group:service-desk"),
+        ("user:bob@acme.example", "user:bob"),
+        ("resource:customer", "resource:Customer"),
+    ] {
+        assert!(rows(id).contains("never"), "{id}");
+        assert_eq!(rows(name), rows(id), "{name}");
+    }
+
+    let kinds = "access-group store resource endpoint user user-group access-control scope \
+                 permission-set module role privilege application credential zone concept";
+    for kind in kinds.split(' ') {
+        let seen = bailiwick(&fake, &format!("audit usage --of {kind}:nonsense"));
+        assert_eq!(seen.exit, Exit::Failed, "{kind}");
+        assert!(seen.stderr.contains("`nonsense` not found"), "{}", seen.stderr);
+    }
 }

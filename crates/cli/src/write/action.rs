@@ -60,6 +60,8 @@ pub(crate) struct Plan {
     pub warnings: Vec<String>,
     /// The objects from which the commands copy values, with their revisions.
     pub reads: Vec<(ObjectId, Revision)>,
+    /// What to do once the change has taken effect.
+    pub next_step: Option<String>,
 }
 
 /// Something that is written to a file.

@@ -1,12 +1,15 @@
 //! Shows a change's risk and impact before it is made, and asks for confirmation if it needs one.
 //!
-//! A terminal asks if the node finds the change wide or hazardous. A script has named what it wants
-//! and is not asked, but it needs `--yes` to remove what a file merely omits.
+//! A terminal asks if the node finds the change wide or hazardous, or if it takes away what is in
+//! use. A script has named what it wants and is not asked, but it needs `--yes` to remove what a
+//! file merely omits.
 
 use bailiwick_admin::submit::{SubmitError, TOO_LARGE, can_be_previewed, digest_conflict};
 use bailiwick_policy::command::Command;
+use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::impact::{among, counted};
 use bailiwick_policy::limits::EXAMPLES_MAX;
+use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::risk::Risk;
 use bailiwick_rpc::api::PreviewReply;
 use bailiwick_rpc::call::WhoAmIRequest;
@@ -19,6 +22,8 @@ use crate::write::{self, WriteOptions};
 
 /// Maximum number of lines before a prompt, so that the first is still on the screen.
 const LINES_MAX: usize = 24;
+/// Maximum number of those lines that name a loss in use.
+const USED_LINES_MAX: usize = 8;
 
 /// Previews commands that are about to be sent, and asks for confirmation if they need it.
 ///
@@ -128,8 +133,12 @@ async fn show_and_ask(
     check_pruning(context, options)?;
 
     let is_prompt_seen = out.bars;
+    let disrupts = reply.usage.as_ref().is_some_and(|usage| usage.needs_confirmation())
+        && !commands.iter().all(blocks_somebody);
     let must_confirm = is_interactive(context)
-        && (!options.pruned.is_empty() || is_asked_for(reply.risk.as_ref(), is_prompt_seen));
+        && (!options.pruned.is_empty()
+            || (disrupts && is_prompt_seen)
+            || is_asked_for(reply.risk.as_ref(), is_prompt_seen));
     if must_confirm || (options.show_impact && !out.json) {
         note_impact(reply, out)?;
     }
@@ -141,6 +150,9 @@ async fn show_and_ask(
     note_pruned(options.pruned, out)?;
     let summary = match &reply.risk {
         Some(risk) if risk.is_irreversible() => "this change cannot be undone".to_owned(),
+        Some(risk) if risk.hazards.is_empty() && disrupts => {
+            format!("{}; check the usage above", show::total(&reply.impact))
+        }
         Some(risk) if risk.hazards.is_empty() => show::total(&reply.impact),
         Some(_) | None => "check the risk above".to_owned(),
     };
@@ -152,6 +164,14 @@ async fn show_and_ask(
 /// as one that offboards a user, sees no prompt and is not stopped by a hazard that it has named.
 fn is_asked_for(risk: Option<&Risk>, is_prompt_seen: bool) -> bool {
     risk.is_none_or(|risk| risk.is_wide || (is_prompt_seen && !risk.hazards.is_empty()))
+}
+
+/// Whether a command suspends users, an application or a till. Stopping what they do is its purpose,
+/// and may be urgent.
+fn blocks_somebody(command: &Command) -> bool {
+    Mutation::from(command).suspended().iter().any(|target| {
+        matches!(target, ObjectId::User(..) | ObjectId::Application(..) | ObjectId::Till(..))
+    })
 }
 
 /// Refuses the removals of `--prune` unless somebody confirms them, has reviewed their digest, or
@@ -171,7 +191,7 @@ fn check_pruning(context: &Context<'_>, options: WriteOptions<'_>) -> Result<(),
 }
 
 fn note_impact(reply: &PreviewReply, out: &mut Out<'_>) -> Result<(), CliError> {
-    let lines = write::impact_lines(reply);
+    let lines = write::impact_lines(reply, USED_LINES_MAX);
     lines.iter().take(LINES_MAX).try_for_each(|line| out.note(line))?;
 
     match lines.len().saturating_sub(LINES_MAX) as u64 {

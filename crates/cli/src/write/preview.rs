@@ -1,6 +1,6 @@
 //! The result of a preview, and its text form.
 
-use bailiwick_admin::results::change::{ChangeRecord, ImpactReport, RiskReport};
+use bailiwick_admin::results::change::{ChangeRecord, ImpactReport, LossUsageReport, RiskReport};
 use bailiwick_policy::ids::Revision;
 use bailiwick_policy::impact::counted;
 use bailiwick_policy::risk::NOT_ASSESSED;
@@ -29,6 +29,7 @@ struct PreviewJson<'a> {
     changes_total: u64,
     impact: ImpactReport,
     risk: Option<RiskReport>,
+    usage: Option<LossUsageReport>,
     digest: &'a str,
     warnings: &'a [String],
 }
@@ -56,6 +57,7 @@ impl Serialize for PreviewResult {
             changes_total: reply.changes_total,
             impact: ImpactReport::from(&reply.impact),
             risk: reply.risk.as_ref().map(Into::into),
+            usage: reply.usage.as_deref().map(Into::into),
             digest: &reply.digest,
             warnings: &reply.warnings,
         };
@@ -94,7 +96,7 @@ impl PreviewResult {
     }
 
     fn write_impact(&self, text: &mut Text) {
-        text.lines(impact_lines(&self.0));
+        text.lines(impact_lines(&self.0, usize::MAX));
         note_warnings(text, &self.0.warnings);
     }
 }
@@ -109,9 +111,9 @@ impl Render for PreviewResult {
     }
 }
 
-/// Formats the risk and the impact of a preview as text. The risk comes first, because a prompt cuts
-/// the end.
-pub fn impact_lines(reply: &PreviewReply) -> Vec<String> {
+/// Formats the risk, the usage and the impact of a preview as text. The impact comes last, because
+/// a prompt cuts the end. At most `used_max` losses that are or may be in use are named.
+pub fn impact_lines(reply: &PreviewReply, used_max: usize) -> Vec<String> {
     let risk = match &reply.risk {
         Some(risk) => risk.hazards.iter().map(ToString::to_string).collect(),
         None => vec![NOT_ASSESSED.to_owned()],
@@ -119,12 +121,16 @@ pub fn impact_lines(reply: &PreviewReply) -> Vec<String> {
 
     // "No change in access" would mislead where a key is revoked or an address changes.
     let mut impact = show::highlights(reply);
-    if risk.is_empty() || !reply.impact.is_none() {
+    if show::only_starts_trial(reply) {
+        impact.push(show::TRIAL_IMPACT.to_owned());
+    } else if risk.is_empty() || !reply.impact.is_none() {
         impact.extend(show::impact::lines(&reply.impact));
     }
 
+    let usage = show::impact::usage_lines(reply, used_max).into_iter().map(|(line, _)| line);
+
     let mut lines = Vec::new();
-    for (heading, section) in [("risk:", risk), ("impact:", impact)] {
+    for (heading, section) in [("risk:", risk), ("usage:", usage.collect()), ("impact:", impact)] {
         lines.extend((!section.is_empty()).then(|| heading.to_owned()));
         lines.extend(section.iter().map(|line| format!("  {line}")));
     }

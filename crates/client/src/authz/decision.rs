@@ -81,8 +81,8 @@ impl Decision {
         self.detail.as_deref()
     }
 
-    /// If the action is permitted only because an access group is in observe mode, returns the
-    /// reason code with which it would otherwise be denied.
+    /// For a permit, returns the reason code with which the access group on trial would deny the
+    /// action, or the group of a store that is open.
     pub fn would_deny(&self) -> Option<&str> {
         self.would_deny.as_deref()
     }

@@ -119,6 +119,10 @@ pub(crate) fn requirements<'a>(org: &'a OrgState, mutation: &'a Mutation) -> Req
                 membership_requirements(org, &request.group.0, Verb::Remove, &request.users)
             }
         },
+        Mutation::EndTrial { request, .. } => match &request.stores {
+            Some(stores) => at_stores(AdminModule::AccessGroups, Action::Edit, stores.iter()),
+            None => org_wide(AdminModule::AccessGroups, Action::Edit),
+        },
         Mutation::Revert { changes, .. } => undo_requirements(changes),
         Mutation::AssignGroupSets { request, .. } => {
             Requirements::AdminAt(request.sets.iter().flat_map(|set| set.places.clone()).collect())
@@ -603,11 +607,11 @@ fn undo_change_requirements(change: &Delta) -> Requirements<'_> {
 
     match (&change.before, &change.after) {
         (Some(Object::Store(before)), Some(Object::Store(after)))
-            if (&before.group, before.observe) != (&after.group, after.observe) =>
+            if !before.has_same_groups(after) =>
         {
             allocation_requirements(before, after)
         }
-        // Apart from its name and its suspension, an org has only its default access group.
+        // Apart from its name and its suspension, an org has only its default group and its trial.
         (Some(Object::Org(before)), Some(Object::Org(after)))
             if (&before.name, before.active) == (&after.name, after.active) =>
         {
@@ -704,6 +708,7 @@ fn differs_only_in_allocation(before: &Store, after: &Store) -> bool {
     let without_allocation = |store: &Store| Store {
         group: None,
         observe: false,
+        trial: None,
         meta: Meta::default(),
         ..store.clone()
     };

@@ -191,16 +191,17 @@ impl Index {
             self.orgs.record_mut(&store.org)?.note_observing();
         }
         let site = self.site(store, open)?;
-        let org = self.orgs.get(store.org.as_str())?;
-        let number = org.number;
-        let group = match &store.group {
-            None => None,
-            Some(group) => match org.record.known_slot(group) {
-                Some(slot) => Some(slot),
-                None => Some(self.orgs.record_mut(&store.org)?.slot(group)),
-            },
-        };
-        Some((number, Record { open, group, observes: store.observe, site }))
+        let group = store.group.as_ref().and_then(|group| self.slot(&store.org, group));
+        let trial = store.trial.as_ref().and_then(|group| self.slot(&store.org, group));
+
+        let record = Record { open, group, observes: store.observe, trial, site };
+        Some((self.number(&store.org)?, record))
+    }
+
+    /// Returns the slot of a group. The org's record is copied only if the group has none yet.
+    fn slot(&mut self, org: &OrgCode, group: &GroupId) -> Option<u32> {
+        let known = self.orgs.get(org.as_str())?.record.known_slot(group);
+        known.or_else(|| Some(self.orgs.record_mut(org)?.slot(group)))
     }
 
     /// Returns where a store lies.

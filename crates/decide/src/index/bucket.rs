@@ -5,7 +5,8 @@
 //! leaf    count:u16  tag:u8 × count  bound:u16 × (count + 1)  entry × count
 //! entry   flags:u8  org:varint  code length:u8  code  slot of the group plus one, 0 inherits:varint  tills
 //! tills   (length and active bit:u8  code) × n; or the number of their table:u32
-//! site    length:u8  0xff  zone, concept, name and locale, each plus one:varint, at the entry's end; absent where all are none
+//! site    length:u8  0xff  zone, concept, name and locale, each plus one:varint  slot of the trial, if any:varint
+//!         (at the entry's end; absent where all are none)
 //! ```
 //!
 //! A site is encoded like a till whose code isn't text, so that the search for a till needn't treat
@@ -27,6 +28,7 @@ const KNOWN: u8 = 1;
 const OPEN: u8 = 2;
 const HAS_TILL_TABLE: u8 = 4;
 const OBSERVES: u8 = 8;
+const HAS_TRIAL: u8 = 16;
 const TILL_ACTIVE: u8 = 1 << 7;
 
 /// Marks a site. No text contains this byte, so it can't begin a till's code.
@@ -56,26 +58,41 @@ impl<'a> Entry<'a> {
             open: self.is_open(),
             group: self.group.checked_sub(1),
             observes: self.observes(),
+            trial: self.trial(),
             site,
         })
     }
 
     /// Where the store lies.
     pub fn site(self) -> Site {
-        let read = || {
-            let (_, site) = self.split_site();
-            let (zone, rest) = read_number(site.get(HEAD_OF_SITE..)?)?;
-            let (concept, rest) = read_number(rest)?;
-            let (name, rest) = read_number(rest)?;
-            let (locale, _) = read_number(rest)?;
-            Some(Site {
-                zone: zone.checked_sub(1),
-                concept: concept.checked_sub(1),
-                name: name.checked_sub(1),
-                locale: locale.checked_sub(1),
-            })
+        self.read_site().map(|(site, _)| site).unwrap_or_default()
+    }
+
+    /// The slot of the store's own trial.
+    pub fn trial(self) -> Option<u32> {
+        if !self.has_trial() {
+            return None;
+        }
+        let (_, rest) = self.read_site()?;
+        Some(read_number(rest)?.0)
+    }
+
+    /// Returns the site, and the bytes behind its numbers.
+    #[inline]
+    fn read_site(self) -> Option<(Site, &'a [u8])> {
+        let (_, site) = self.split_site();
+        let (zone, rest) = read_number(site.get(HEAD_OF_SITE..)?)?;
+        let (concept, rest) = read_number(rest)?;
+        let (name, rest) = read_number(rest)?;
+        let (locale, rest) = read_number(rest)?;
+
+        let site = Site {
+            zone: zone.checked_sub(1),
+            concept: concept.checked_sub(1),
+            name: name.checked_sub(1),
+            locale: locale.checked_sub(1),
         };
-        read().unwrap_or_default()
+        Some((site, rest))
     }
 
     /// Returns the tills without the site behind them.
@@ -113,6 +130,12 @@ impl<'a> Entry<'a> {
         self.flags & OBSERVES != 0
     }
 
+    /// Whether the store has a trial of its own.
+    #[inline(always)]
+    pub fn has_trial(self) -> bool {
+        self.flags & HAS_TRIAL != 0
+    }
+
     /// The slot of the explicit group plus one; 0 inherits.
     #[inline(always)]
     pub fn group_plus_one(self) -> u32 {
@@ -147,6 +170,8 @@ pub struct Record {
     pub group: Option<u32>,
     /// Whether the explicit group only observes.
     pub observes: bool,
+    /// The slot of its own trial.
+    pub trial: Option<u32>,
     /// Where it lies.
     pub site: Site,
 }
@@ -275,6 +300,7 @@ pub fn write(out: &mut Vec<u8>, key: Key<'_>, record: Option<Record>, tills: Til
         flags |= KNOWN;
         flags |= if record.open { OPEN } else { 0 };
         flags |= if record.observes { OBSERVES } else { 0 };
+        flags |= if record.trial.is_some() { HAS_TRIAL } else { 0 };
     }
     flags |= if matches!(tills, Tills::Table(_)) { HAS_TILL_TABLE } else { 0 };
 
@@ -290,10 +316,14 @@ pub fn write(out: &mut Vec<u8>, key: Key<'_>, record: Option<Record>, tills: Til
     }
 
     let site = record.map(|record| record.site).unwrap_or_default();
-    if site != Site::default() {
+    let trial = record.and_then(|record| record.trial);
+    if site != Site::default() || trial.is_some() {
         let mut code = vec![NO_TEXT];
         for number in [site.zone, site.concept, site.name, site.locale] {
             write_number(&mut code, number.map_or(0, |number| number.saturating_add(1)));
+        }
+        if let Some(slot) = trial {
+            write_number(&mut code, slot);
         }
         write_till(out, &code, false);
     }
@@ -484,6 +514,7 @@ mod tests {
                 open: i % 2 == 0,
                 group: (i % 3 != 0).then_some(*org / 2),
                 observes: i % 4 == 1,
+                trial: (i % 3 == 0).then_some(*org),
                 site,
             });
             let tills = if i == 3 { Tills::Table(7) } else { Tills::Here(&tills_bytes) };

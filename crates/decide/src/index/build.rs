@@ -52,6 +52,7 @@ pub fn put_org(record: &mut OrgRecord, org: &Org) {
     record.default =
         org.default_group.as_ref().map_or(0, |group| record.slot(group).saturating_add(1));
     record.default_observes = org.default_observe;
+    record.default_trial = org.default_trial.as_ref().map(|group| record.slot(group));
     if org.default_observe {
         record.note_observing();
     }
@@ -79,7 +80,9 @@ fn add_places(subjects: &mut Builder, number: u32, record: &mut OrgRecord, org: 
         let store_record = store.map(|store| {
             let open = org.is_open(store);
             let group = store.group.as_ref().map(|group| record.slot(group));
-            Record { open, group, observes: store.observe, site: record.put_site(store, open) }
+            let trial = store.trial.as_ref().map(|group| record.slot(group));
+            let site = record.put_site(store, open);
+            Record { open, group, observes: store.observe, trial, site }
         });
 
         let tills_of_store = std::iter::from_fn(|| tills.next_if(|till| till.store == code));

@@ -53,10 +53,20 @@ pub(crate) struct PendingCheck<'a> {
     pub(super) org: Option<&'a Slot>,
     pub(super) person: Option<&'a PrincipalRecord>,
     place: RequestedPlace<'a>,
-    endpoint: Match,
+    pub(crate) endpoint: Match,
 }
 
 impl PendingCheck<'_> {
+    /// Returns the key under which a request is recorded, if it is an application's call.
+    #[inline]
+    pub(crate) fn caller_key(&self, request: &Request<'_>) -> Option<u64> {
+        let (Subject::Application(id), Ask::Endpoint { .. }) = (request.subject, request.ask)
+        else {
+            return None;
+        };
+        Some(self.org?.record.endpoints.application_key(id))
+    }
+
     /// Returns what the call was matched to.
     #[inline(always)]
     pub(crate) fn trace(&self) -> Trace {

@@ -1,12 +1,12 @@
 //! Checks of endpoint calls by stores and tills. This is the hot path: it touches few cache lines,
-//! allocates nothing, and writes only the marks of grants that are used for the first time in a
-//! while.
+//! and writes only for a grant or an endpoint that is used for the first time in a while.
 
 use std::hint::select_unpredictable;
 use std::num::NonZeroU32;
 
 use bailiwick_model::access::Levels;
-use bailiwick_model::request::{Ask, Decision, Reason, Request, Subject};
+use bailiwick_model::ids::StoreCode;
+use bailiwick_model::request::{Ask, Decision, Reason, Request, Subject, Verdict};
 
 use super::bucket::{self, Key};
 use super::matcher::{Match, Matcher, Target};
@@ -25,7 +25,7 @@ pub(crate) struct Check<'a> {
     /// False for a till's id without a slash.
     names_store: bool,
     probe: Option<Probe<'a>>,
-    endpoint: Match,
+    pub(crate) endpoint: Match,
 }
 
 impl Index {
@@ -92,12 +92,16 @@ impl Index {
         // Step 4: the endpoint.
         let target = matched_target(check.endpoint)?;
         let Some(cell) = target.cell else {
-            return Ok((self.without_resource(org, check, target.route)?, Use::Untracked));
+            return Ok((self.without_resource(org, check, target)?, Use::Untracked));
         };
 
         // Steps 6 and 7: the store and the till, then the store's access group.
         let store = self.active_store(check)?;
-        check_group::<NOTING>(org, check, store, target, cell)
+        let (decision, usage) = check_group::<NOTING>(org, check, store, target, cell)?;
+        if store.has_trial() | org.default_trial.is_some() {
+            return Ok((with_trial(org, store, target, decision), usage));
+        }
+        Ok((decision, usage))
     }
 
     /// Step 6: the store and the till must be known and active. Returns the store's entry.
@@ -135,9 +139,9 @@ impl Index {
         &self,
         org: &OrgRecord,
         check: &Check<'_>,
-        route: u32,
+        target: Target,
     ) -> Result<Decision, Reason> {
-        let route = org.route(route).ok_or(Reason::EndpointUnmapped)?;
+        let route = org.route(target.route).ok_or(Reason::EndpointUnmapped)?;
         if route.open {
             return Err(Reason::PermitOpen);
         }
@@ -148,21 +152,8 @@ impl Index {
         let store = self.active_store(check)?;
         let inherits = store.group_plus_one() == 0;
         let group = if inherits { org.default } else { store.group_plus_one() };
-        // `levels` returns `None` only if the group doesn't exist, so any cell serves as the test.
-        let group_exists =
-            group.checked_sub(1).is_some_and(|slot| org.levels(slot, NonZeroU32::MIN).is_some());
-        if !group_exists {
-            return Err(Reason::NoAccessGroup);
-        }
-
-        // The group denies the call, unless it only observes (AG-33).
-        let deny = Reason::ResourceNone;
-        let observes = if inherits { org.default_observes } else { store.observes() };
-        if !observes {
-            return Ok(deny.into());
-        }
-        let permit = if inherits { Reason::PermitDefaultGroup } else { Reason::PermitGroup };
-        Ok(Decision { would_deny: Some(deny), ..permit.into() })
+        let slot = group.checked_sub(1).ok_or(Reason::NoAccessGroup)?;
+        Ok(with_trial(org, store, target, unusual_deny(org, store, slot, target)))
     }
 }
 
@@ -200,9 +191,7 @@ fn check_group<const NOTING: bool>(
     let permits = held.levels.intersects(target.needed);
 
     if org.is_unusual() && !permits {
-        let observes = if inherits { org.default_observes } else { store.observes() };
-        let decision = unusual_deny(org, slot, target, deny, observes.then_some(permit));
-        return Ok((decision, Use::Untracked));
+        return Ok((unusual_deny(org, store, slot, target), Use::Untracked));
     }
 
     let decision = select_unpredictable(permits, permit, deny).into();
@@ -219,27 +208,39 @@ fn check_group<const NOTING: bool>(
     Ok((decision, usage))
 }
 
-/// Decides a denied call in an org where cells are narrowed or groups observe. The reason may be
-/// another one, and an observing group turns the deny into the permit `observing`.
+/// Decides a call that the store's group does not permit, with the exact reason for a narrowed
+/// cell. A group that only observes turns the deny into a permit (AG-33).
 #[cold]
-fn unusual_deny(
-    org: &OrgRecord,
-    slot: u32,
-    target: Target,
-    deny: Reason,
-    observing: Option<Reason>,
-) -> Decision {
-    let left_out = target.cell.and_then(|cell| org.left_out(slot, cell));
-    let deny = match left_out {
-        Some(held) if held.intersects(target.needed) => Reason::EndpointExcluded,
-        Some(_) if target.needed == Levels::R => Reason::NeedsRead,
-        Some(_) => Reason::NeedsWrite,
-        None => deny,
+fn unusual_deny(org: &OrgRecord, store: bucket::Entry<'_>, slot: u32, target: Target) -> Decision {
+    let deny = org.group_reason(slot, target);
+    let (observes, permit) = match store.group_plus_one() {
+        0 => (org.default_observes, Reason::PermitDefaultGroup),
+        _own => (store.observes(), Reason::PermitGroup),
     };
 
-    match observing {
-        Some(permit) => Decision { would_deny: Some(deny), ..permit.into() },
-        None => deny.into(),
+    if observes && deny != Reason::NoAccessGroup {
+        Decision { would_deny: Some(deny), ..permit.into() }
+    } else {
+        deny.into()
+    }
+}
+
+/// Marks a permit that the store's trial would deny: its own trial, or else the default's if the
+/// store inherits (AG-33).
+#[cold]
+fn with_trial(
+    org: &OrgRecord,
+    store: bucket::Entry<'_>,
+    target: Target,
+    decision: Decision,
+) -> Decision {
+    let inherited = org.default_trial.filter(|_| store.group_plus_one() == 0);
+    let trial = store.trial().or(inherited).filter(|_| decision.verdict() == Verdict::Permit);
+
+    match trial.map(|slot| org.group_reason(slot, target)) {
+        None | Some(Reason::NoAccessGroup) => decision,
+        Some(Reason::PermitGroup) => Decision { would_deny: None, ..decision },
+        Some(deny) => Decision { would_deny: Some(deny), ..decision },
     }
 }
 
@@ -275,6 +276,18 @@ impl Check<'_> {
         if let Some(org) = self.org {
             self.endpoint = org.matcher.find(request.method(), request.path());
         }
+    }
+
+    /// Returns the key under which the store's calls are recorded.
+    #[inline(always)]
+    pub(crate) fn caller_key(&self) -> u64 {
+        self.probe.map_or(0, Probe::hash) ^ self.org.map_or(0, |org| org.endpoints.fingerprint)
+    }
+
+    /// Returns the store's code, if the store exists.
+    pub(super) fn known_store(&self) -> Option<StoreCode> {
+        let is_known = self.probe?.find(self.key)?.is_known();
+        std::str::from_utf8(self.key.store).ok().filter(|_| is_known)?.parse().ok()
     }
 
     /// Returns what the call was matched to.

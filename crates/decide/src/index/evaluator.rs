@@ -4,7 +4,6 @@
 use std::cell::Cell;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use bailiwick_model::access::Levels;
 use bailiwick_model::permission::Action;
 use bailiwick_model::request::{
     Ask, Context, Decision, EntityAction, Obligations, Reason, Subject,
@@ -318,21 +317,9 @@ impl Evaluator<'_> {
     /// Returns the decision of an application's own access group; `None` for an endpoint without a
     /// resource.
     fn own_group(&self, target: Target) -> Option<Reason> {
-        let cell = target.cell?;
-        let Some(slot) = self.person.group.checked_sub(1) else {
-            return Some(Reason::NoAccessGroup);
-        };
-        let Some(held) = self.org.levels(slot, cell) else { return Some(Reason::NoAccessGroup) };
-        if held.intersects(target.needed) {
-            return Some(Reason::PermitGroup);
-        }
-
-        Some(match self.org.left_out(slot, cell) {
-            Some(left_out) if left_out.intersects(target.needed) => Reason::EndpointExcluded,
-            None if held.is_empty() => Reason::ResourceNone,
-            Some(_) | None if target.needed == Levels::R => Reason::NeedsRead,
-            Some(_) | None => Reason::NeedsWrite,
-        })
+        let slot = self.person.group.checked_sub(1);
+        let reason = || slot.map_or(Reason::NoAccessGroup, |it| self.org.group_reason(it, target));
+        target.cell.is_some().then(reason)
     }
 
     /// Returns whether something that is held in the whole org permits at the requested place,

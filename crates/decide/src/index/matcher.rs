@@ -39,6 +39,8 @@ pub enum Match {
 /// The part of an endpoint that decisions read.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Target {
+    /// Its number, which no other endpoint of the matcher has.
+    pub endpoint: u32,
     /// The number of its resource and class; `None` if it has no resource.
     pub cell: Option<NonZeroU32>,
     /// The levels that permit a call. One is enough.
@@ -297,7 +299,7 @@ impl Accept {
 
     #[inline(always)]
     fn target(&self) -> Target {
-        Target { cell: self.cell, needed: self.needed, route: self.route }
+        Target { endpoint: self.endpoint, cell: self.cell, needed: self.needed, route: self.route }
     }
 }
 

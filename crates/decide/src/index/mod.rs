@@ -3,8 +3,8 @@
 //!
 //! A check touches few cache lines: the org's record, a row of pointers, the bucket with the store,
 //! its group and its tills, a few steps of the matcher, and one word of the group. It allocates
-//! nothing, and writes only usage marks (`usage_bits`). Numbers and hash seeds of the index never
-//! affect an answer: `evaluate` gives the same one.
+//! nothing, and writes only usage marks (`usage_bits`) and records of calls (`calls`). Numbers and
+//! hash seeds of the index never affect an answer: `evaluate` gives the same one.
 //!
 //! `build` creates the index, `advance` applies changes, `check_till` is the hot path, and
 //! `check_person` and `evaluator` answer all other requests. `check_action` finds the rules of an
@@ -13,11 +13,12 @@
 use std::sync::Arc;
 
 use bailiwick_model::access::Levels;
-use bailiwick_model::ids::{StoreCode, Tick};
+use bailiwick_model::ids::{EndpointId, StoreCode, Tick};
 
 pub use crate::{decide, decide_batch};
 pub use advance::gate;
 use bucket::Key;
+pub use calls::{ACTIVE_CALLERS_MAX, RecentCalls};
 pub(crate) use check_action::ActionCheck;
 pub(crate) use check_till::Trace;
 use matcher::Match;
@@ -32,6 +33,7 @@ mod advance;
 mod ancestors;
 mod bucket;
 mod build;
+mod calls;
 mod check_action;
 mod check_person;
 mod check_till;
@@ -89,6 +91,13 @@ impl Index {
     /// the tables of stores with very many tills.
     pub fn subject_bytes(&self) -> usize {
         self.subjects.bytes()
+    }
+
+    /// Returns the endpoint that a call matches; `None` if its path is unknown or malformed.
+    pub fn endpoint_of(&self, org: &str, method: &str, path: &str) -> Option<&EndpointId> {
+        let org = &self.orgs.get(org)?.record;
+        let Match::Endpoint(target) = org.matcher.find(method, path) else { return None };
+        org.endpoints.ids.get(target.endpoint as usize)
     }
 
     /// Returns the endpoints of an org, for benchmarks.

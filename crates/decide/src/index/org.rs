@@ -21,11 +21,13 @@ use bailiwick_model::object::{Endpoint, Group, Store};
 use bailiwick_model::path::{method_and_parts, takes_calls};
 use bailiwick_model::place::Place;
 use bailiwick_model::platform::Platform;
+use bailiwick_model::request::Reason;
 use bailiwick_model::state::{OrgState, State};
 use imbl::OrdMap;
 
 use super::ancestors::Tree;
 use super::bucket::Site;
+use super::calls::Numbering;
 use super::locales::Locales;
 use super::matcher::{Matcher, Source, Target};
 use super::people::{self, People, Touched};
@@ -47,7 +49,10 @@ pub struct OrgRecord {
     pub default: u32,
     /// The default only observes.
     pub default_observes: bool,
+    /// Slot of the group that is on trial as the default.
+    pub default_trial: Option<u32>,
     pub matcher: Matcher,
+    pub endpoints: Numbering,
     /// Its groups, by slot.
     rows: PersistentVec<Row>,
     /// Slots of groups. Groups that are only referred to have one too.
@@ -74,6 +79,8 @@ pub struct OrgRecord {
     pub people: Arc<People>,
     /// The number of endpoints written so far.
     endpoints_written: u64,
+    /// The seed of the index.
+    seed: u64,
 }
 
 /// Some cells of a group, with the levels that were used lately: first by stores that have the
@@ -123,7 +130,9 @@ impl OrgRecord {
             active: false,
             default: 0,
             default_observes: false,
+            default_trial: None,
             matcher: Matcher::new([]),
+            endpoints: Numbering::default(),
             rows: PersistentVec::new([]),
             slots: OrdMap::new(),
             resources: OrdMap::new(),
@@ -138,6 +147,7 @@ impl OrgRecord {
             locales: Locales::empty(),
             people: Arc::new(People::nobody(seed)),
             endpoints_written: 0,
+            seed,
         }
     }
 
@@ -151,13 +161,28 @@ impl OrgRecord {
         self.routes.get(number as usize)
     }
 
-    /// Returns the levels that a group grants on a cell; `None` if the group doesn't exist.
-    #[inline(always)]
-    pub fn levels(&self, slot: u32, cell: NonZeroU32) -> Option<Levels> {
-        Some(self.held(slot, cell)?.levels)
+    /// Returns what a group says about a call: `PermitGroup`, or the reason for a deny. That is
+    /// `NoAccessGroup` if the group doesn't exist.
+    #[inline]
+    pub fn group_reason(&self, slot: u32, target: Target) -> Reason {
+        // Any cell tells whether the group exists.
+        let Some(held) = self.held(slot, target.cell.unwrap_or(NonZeroU32::MIN)) else {
+            return Reason::NoAccessGroup;
+        };
+        let Some(cell) = target.cell else { return Reason::ResourceNone };
+        if held.levels.intersects(target.needed) {
+            return Reason::PermitGroup;
+        }
+
+        match self.left_out(slot, cell) {
+            Some(left_out) if left_out.intersects(target.needed) => Reason::EndpointExcluded,
+            None if held.levels.is_empty() => Reason::ResourceNone,
+            Some(_) | None if target.needed == Levels::R => Reason::NeedsRead,
+            Some(_) | None => Reason::NeedsWrite,
+        }
     }
 
-    /// Like `levels`, with the usage marks.
+    /// Returns a group's cell with its usage marks; `None` if the group doesn't exist.
     #[inline(always)]
     pub fn held(&self, slot: u32, cell: NonZeroU32) -> Option<Held<'_>> {
         let row = self.rows.get(slot as usize)?;
@@ -194,7 +219,7 @@ impl OrgRecord {
     }
 
     /// Returns the levels that a group would grant on a cell that a narrowing excludes.
-    pub fn left_out(&self, slot: u32, cell: NonZeroU32) -> Option<Levels> {
+    fn left_out(&self, slot: u32, cell: NonZeroU32) -> Option<Levels> {
         let left_out = self.rows.get(slot as usize)?.left_out.as_ref()?;
         let at = left_out.binary_search_by_key(&cell.get(), |(cell, _)| *cell).ok()?;
         left_out.get(at).map(|(_, levels)| *levels)
@@ -343,6 +368,11 @@ impl OrgRecord {
                 u32::try_from(routes.len() - 1).unwrap_or(0)
             }
         };
+        let mut ids = Vec::new();
+        let mut add_id = |id: &EndpointId| {
+            ids.push(id.clone());
+            u32::try_from(ids.len() - 1).unwrap_or(u32::MAX)
+        };
         let mut sources = Vec::new();
 
         // An endpoint that takes calls from one without card data leaves that data out too (APP-9).
@@ -355,7 +385,12 @@ impl OrgRecord {
             // An endpoint that is open to everybody needs no cell.
             let is_open = route.as_ref().is_some_and(|route| route.open);
             let cell = if is_open { None } else { self.cell_of(endpoint) };
-            let target = Target { cell, needed: endpoint.needed(), route: add_route(route) };
+            let target = Target {
+                endpoint: add_id(&endpoint.id),
+                cell,
+                needed: endpoint.needed(),
+                route: add_route(route),
+            };
             let template = template_of(&endpoint.id);
             sources.push(Source { method: &endpoint.method, template, target });
         }
@@ -365,13 +400,19 @@ impl OrgRecord {
             platform.endpoints.iter().filter(|endpoint| !state.endpoints.contains_key(&endpoint.id))
         {
             let route = add_route(Some(Route::of_platform(endpoint, &self.names)));
-            let target = Target { cell: None, needed: Levels::empty(), route };
+            let target = Target {
+                endpoint: add_id(&endpoint.id),
+                cell: None,
+                needed: Levels::empty(),
+                route,
+            };
             let method = endpoint.id.as_str().split_once(' ').map_or("", |(method, _)| method);
             sources.push(Source { method, template: template_of(&endpoint.id), target });
         }
 
         self.endpoints_written += sources.len() as u64;
         self.matcher = Matcher::new(sources);
+        self.endpoints = Numbering::new(&state.org.org, ids, self.seed);
         self.routes = routes.into();
     }
 

@@ -22,7 +22,7 @@ pub struct Orgs {
 #[derive(Clone, Debug)]
 pub struct Slot {
     words: (u64, u64),
-    code: OrgCode,
+    pub code: OrgCode,
     /// The part of the org that decisions read.
     pub record: Arc<OrgRecord>,
     /// Its number, part of the keys of its stores. An org that is made again gets another.

@@ -286,6 +286,12 @@ impl StoreTable {
 }
 
 impl<'a> Probe<'a> {
+    /// Returns the hash of the store's key.
+    #[inline(always)]
+    pub fn hash(self) -> u64 {
+        self.hash
+    }
+
     /// Prefetches the leaf.
     #[inline(always)]
     pub fn prefetch(self) {

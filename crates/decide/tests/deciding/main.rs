@@ -2,7 +2,9 @@
 
 #![expect(clippy::unwrap_used, reason = "what makes a scene is right or the test is wrong")]
 
+mod calls;
 mod equivalence;
 mod group_sets;
 mod million;
 mod paths;
+mod trials;

@@ -31,6 +31,7 @@ use crate::review::ReviewCommand;
 use crate::schedule::{NewSchedule, ScheduleCommand};
 use crate::sign_in::SignInCommand;
 use crate::temporary_places::Widening;
+use crate::trial::EndTrial;
 use crate::version::ClusterVersion;
 
 pub(super) const COMPOUND: &str = "command:compound";
@@ -88,6 +89,7 @@ pub(super) enum Wrapped {
     ReadmitUser {
         identifier: Arc<str>,
     },
+    EndTrial(EndTrial),
 }
 
 /// Builds the command for a [`Mutation::Compound`] from other commands.
@@ -167,6 +169,7 @@ impl Mutation {
             Self::Hours { org, place, request } => (org, Wrapped::Hours { place, request }),
             Self::PlaceMembers { org, request } => (org, Wrapped::PlaceMembers(request)),
             Self::MayAssign { org, request } => (org, Wrapped::MayAssign(request)),
+            Self::EndTrial { org, request } => (org, Wrapped::EndTrial(request)),
             Self::Schedule { org, scheduled, due, time_zone } => {
                 let new = NewSchedule { due, time_zone, command: scheduled.into_sent() };
                 (org, Wrapped::Schedule(ScheduleCommand::Create(new)))
@@ -315,6 +318,7 @@ impl Decoder {
             Wrapped::Hours { place, request } => Mutation::Hours { org, place, request },
             Wrapped::PlaceMembers(request) => Mutation::PlaceMembers { org, request },
             Wrapped::MayAssign(request) => Mutation::MayAssign { org, request },
+            Wrapped::EndTrial(request) => Mutation::EndTrial { org, request },
             Wrapped::Schedule(ScheduleCommand::Create(NewSchedule { due, time_zone, command })) => {
                 Mutation::Schedule { org, scheduled: self.deferred(*command)?, due, time_zone }
             }

@@ -50,6 +50,7 @@ impl Redactor {
                 | Wrapped::Rule { .. }
                 | Wrapped::Hours { .. }
                 | Wrapped::MayAssign(_)
+                | Wrapped::EndTrial(_)
                 | Wrapped::Provision(_)
                 | Wrapped::RecordReview { .. }
                 | Wrapped::SetAuditRetention { .. }

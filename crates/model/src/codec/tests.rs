@@ -222,6 +222,8 @@ const COMMANDS: &[(&str, &str)] = &[
         r#"{"place_members":{"group":"G","users":["ann"],"places":["org"],"change":"remove"}}"#,
     ),
     (EXTENDED, r#"{"may_assign":{"group":"G","verb":"add","targets":["H"]}}"#),
+    (EXTENDED, r#"{"end_trial":{"group":"G","end":"enforce","stores":["s1"]}}"#),
+    (EXTENDED, r#"{"end_trial":{"group":"G","end":"drop","stores":null}}"#),
     (EXTENDED, r#"{"erase_user":{"id":"ann"}}"#),
     (EXTENDED, r#"{"readmit_user":{"identifier":"ann@acme.example"}}"#),
     (EXTENDED, r#"{"assign_group_sets":{"group":"g","verb":"add","sets":[]}}"#),

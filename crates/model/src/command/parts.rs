@@ -178,6 +178,9 @@ pub struct AllocationRow {
     /// The group; `None` makes the store inherit the default.
     #[serde(default)]
     pub group: Option<GroupRef>,
+    /// The store's own trial (AG-33). A stored command can have it from cluster version 6.
+    #[serde(default, skip_serializing_if = "Field::is_keep")]
+    pub trial: Field<GroupRef>,
 }
 
 /// A row that creates or edits an endpoint.

@@ -8,6 +8,7 @@ use crate::hours::HoursCommand;
 use crate::ids::{ObjectId, OrgCode};
 use crate::object::{AttachmentEdit, AttachmentKind, Delta};
 use crate::review::{ReviewCommand, Verdict};
+use crate::trial::TrialEnd;
 
 /// The properties of a mutation that do not depend on the state.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -190,6 +191,19 @@ impl Mutation {
                 nesting: Nesting::Compound,
                 edit: request.verb.into(),
             },
+            Self::EndTrial { org, request } => Operation {
+                name: match request.end {
+                    TrialEnd::Enforce => "trial enforce",
+                    TrialEnd::Drop => "trial drop",
+                },
+                org: Some(org),
+                sender: Sender::Administrator,
+                urgency: Urgency::Ordinary,
+                approval: Approval::Required,
+                nesting: Nesting::Compound,
+                // Stores that join the trial in the meantime were not reviewed.
+                edit: Edit::Replacing,
+            },
             Self::Schedule { org, scheduled, .. } => Operation {
                 name: "schedule",
                 org: Some(org),
@@ -242,6 +256,7 @@ impl Mutation {
             | Self::Hours { .. }
             | Self::PlaceMembers { .. }
             | Self::MayAssign { .. }
+            | Self::EndTrial { .. }
             | Self::Schedule { .. }
             | Self::CancelSchedule { .. }
             | Self::RunSchedule { .. }
@@ -270,7 +285,8 @@ impl Mutation {
             | Self::Rule { .. }
             | Self::Hours { .. }
             | Self::PlaceMembers { .. }
-            | Self::MayAssign { .. } => false,
+            | Self::MayAssign { .. }
+            | Self::EndTrial { .. } => false,
             Self::Apply { .. }
             | Self::Revert { .. }
             | Self::Propose { .. }

@@ -62,6 +62,7 @@ fn of_mutation(state: &State, mutation: &Mutation) -> Urgency {
         | Mutation::Hours { .. }
         | Mutation::PlaceMembers { .. }
         | Mutation::MayAssign { .. }
+        | Mutation::EndTrial { .. }
         | Mutation::Schedule { .. }
         | Mutation::CancelSchedule { .. }
         | Mutation::RunSchedule { .. }

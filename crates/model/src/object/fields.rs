@@ -27,14 +27,14 @@ macro_rules! enums {
     };
 }
 
-// Cluster version 1, except for `Recorded::idempotency`.
+// Cluster version 1, except for `Recorded::idempotency`, and the trials of version 6.
 structs! {
     object::Cluster { id, incarnation, catalogue, meta, retired_nodes }
     object::Meta { created_by, created_at, updated_by, updated_at, revision }
-    object::Org { org, name, active, default_group, meta, default_observe }
+    object::Org { org, name, active, default_group, meta, default_observe, default_trial }
     object::Zone { org, code, name, parent, meta, suspended }
     object::Concept { org, code, name, parent, meta, suspended }
-    object::Store { org, code, name, zone, concept, active, group, details, meta, observe }
+    object::Store { org, code, name, zone, concept, active, group, details, meta, observe, trial }
     object::StoreDetails { external_ids, latitude_e7, longitude_e7, time_zone, language, currency }
     object::Till { org, store, code, name, active, meta }
     object::Resource { org, id, description, meta }

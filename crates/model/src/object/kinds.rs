@@ -5,7 +5,8 @@
 
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
+use serde::ser::SerializeStruct;
+use serde::{Deserialize, Serialize, Serializer};
 
 use crate::access::{Class, Grant, Level, Levels};
 use crate::former_user::FormerUser;
@@ -49,7 +50,7 @@ pub struct Cluster {
 }
 
 /// An organisation.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
 pub struct Org {
     pub org: OrgCode,
     pub name: Name,
@@ -58,11 +59,41 @@ pub struct Org {
     /// What stores without an explicit group inherit (AG-19).
     pub default_group: Option<GroupId>,
     pub meta: Meta,
-    /// Whether the default group only observes: calls that it would deny are permitted and marked
-    /// (AG-33). This field is last and left out when not set. Records are encoded by position, so
-    /// new fields can only be added at the end.
-    #[serde(default, skip_serializing_if = "is_unset")]
+    /// Whether the stores that inherit are open: calls that the default group would deny are
+    /// permitted and marked (AG-33). This field is left out when not set. Records are encoded by
+    /// position, so new fields can only be added at the end.
+    #[serde(default)]
     pub default_observe: bool,
+    /// The group on trial at the stores that inherit, unless they have their own trial (AG-33).
+    #[serde(default)]
+    pub default_trial: Option<GroupId>,
+}
+
+impl Serialize for Org {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let Self { org, name, active, default_group, meta, default_observe, default_trial } = self;
+        let later = later_fields(*default_observe, default_trial.as_ref());
+
+        let mut fields = serializer.serialize_struct("Org", 5 + later)?;
+        fields.serialize_field("org", org)?;
+        fields.serialize_field("name", name)?;
+        fields.serialize_field("active", active)?;
+        fields.serialize_field("default_group", default_group)?;
+        fields.serialize_field("meta", meta)?;
+        if later >= 1 {
+            fields.serialize_field("default_observe", default_observe)?;
+        }
+        if later >= 2 {
+            fields.serialize_field("default_trial", default_trial)?;
+        }
+        fields.end()
+    }
+}
+
+/// How many of the last two fields of an org or a store are written. A positional encoding cannot
+/// have gaps, so a trial needs the flag before it.
+fn later_fields(observe: bool, trial: Option<&GroupId>) -> usize {
+    if trial.is_some() { 2 } else { usize::from(observe) }
 }
 
 /// A zone.
@@ -113,7 +144,7 @@ pub struct StoreDetails {
 }
 
 /// A store.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
 pub struct Store {
     /// Its org; a store never changes it.
     pub org: OrgCode,
@@ -131,10 +162,39 @@ pub struct Store {
     /// Further details; `None` if all of them are blank.
     pub details: Option<Arc<StoreDetails>>,
     pub meta: Meta,
-    /// Whether the explicit group only observes: calls that it would deny are permitted and marked
+    /// Whether the store is open: calls that its explicit group would deny are permitted and marked
     /// (AG-33). Added at the end, like `Org::default_observe`.
-    #[serde(default, skip_serializing_if = "is_unset")]
+    #[serde(default)]
     pub observe: bool,
+    /// The store's own trial. Use `OrgState::trial_of`, which also knows the default's.
+    #[serde(default)]
+    pub trial: Option<GroupId>,
+}
+
+impl Serialize for Store {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let Self { org, code, name, zone, concept, active, group, details, meta, observe, trial } =
+            self;
+        let later = later_fields(*observe, trial.as_ref());
+
+        let mut fields = serializer.serialize_struct("Store", 9 + later)?;
+        fields.serialize_field("org", org)?;
+        fields.serialize_field("code", code)?;
+        fields.serialize_field("name", name)?;
+        fields.serialize_field("zone", zone)?;
+        fields.serialize_field("concept", concept)?;
+        fields.serialize_field("active", active)?;
+        fields.serialize_field("group", group)?;
+        fields.serialize_field("details", details)?;
+        fields.serialize_field("meta", meta)?;
+        if later >= 1 {
+            fields.serialize_field("observe", observe)?;
+        }
+        if later >= 2 {
+            fields.serialize_field("trial", trial)?;
+        }
+        fields.end()
+    }
 }
 
 /// A till of a store.

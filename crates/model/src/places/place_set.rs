@@ -176,6 +176,7 @@ mod tests {
             active: true,
             default_group: None,
             default_observe: false,
+            default_trial: None,
             meta: meta.clone(),
         })));
         let (org, name) = (|| "acme".parse().unwrap(), || "Some name".parse().unwrap());
@@ -217,6 +218,7 @@ mod tests {
                     details,
                     meta: meta.clone(),
                     observe: false,
+                    trial: None,
                 })));
             }
         }

@@ -11,6 +11,7 @@ use std::str::FromStr;
 use std::sync::Arc;
 
 use crate::codec::{decode_selector, encode_selector};
+use crate::ids::GroupId;
 use crate::labels::LabelKey;
 use crate::report::list::{GroupFilter, List};
 use crate::selector::pattern::Pattern;
@@ -42,6 +43,19 @@ pub enum Condition {
     Status(Vec<bool>),
     /// One of these, each with a group's ID or name.
     Group(Vec<GroupFilter>),
+    /// One of these.
+    Trial(Vec<TrialFilter>),
+}
+
+/// How a store is observed (AG-33).
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum TrialFilter {
+    /// Some group is on trial.
+    Any,
+    /// The group with this ID or name is on trial.
+    Group(GroupId),
+    /// The store is open, because its group is not enforced.
+    Open,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -56,7 +70,8 @@ pub enum Field {
 }
 
 /// The keys that name fields of a store. A label with such a key needs the prefix `label.`.
-pub const FIELD_KEYS: [&str; 7] = ["code", "store", "name", "zone", "concept", "group", "status"];
+pub const FIELD_KEYS: [&str; 8] =
+    ["code", "store", "name", "zone", "concept", "group", "trial", "status"];
 
 impl Selector {
     /// The text that the selector was parsed from.
@@ -90,7 +105,7 @@ impl Selector {
                 }
                 Condition::Status(all) => once(&mut active, *sole(all)?)?,
                 Condition::Group(all) => once(&mut group, sole(all)?.clone())?,
-                Condition::Text(_) | Condition::Field(..) => return None,
+                Condition::Text(_) | Condition::Field(..) | Condition::Trial(_) => return None,
             }
         }
         Some((List::Stores { zone, concept, group, active, below: true }, words.join(" ")))

@@ -33,8 +33,8 @@ pub struct Explanation {
     pub places: Vec<Place>,
     /// The answer.
     pub reason: Reason,
-    /// For a permit only because the group observes: the reason for which it would have been denied
-    /// (AG-33).
+    /// For a permit: the reason for which the group on trial, or the group of an open store, would
+    /// have denied the request (AG-33).
     #[serde(default)]
     pub would_deny: Option<Reason>,
     /// Obligations of a permit.
@@ -126,11 +126,13 @@ pub enum Step {
         kind: GroupKind,
         /// Allocated, or inherited from the org's default.
         via: Via,
-        /// Whether the group only observes: calls that it would deny are permitted and marked.
+        /// Whether the store is open: calls that the group would deny are permitted.
         #[serde(default)]
         observe: bool,
     },
-    /// The cell of the group for the endpoint's resource and class.
+    /// The request is permitted, and this group is on trial at the store (AG-33).
+    Trial { group: GroupId, name: Arc<str> },
+    /// The cell of the preceding step's group for the endpoint's resource and class.
     Cell {
         resource: ResourceId,
         /// Data or Config.
@@ -260,6 +262,20 @@ impl Explanation {
     /// The answer.
     pub fn decision(&self) -> Decision {
         Decision { reason: self.reason, would_deny: self.would_deny, obligations: self.obligations }
+    }
+
+    /// The ID and the name of the group that denies the request, or would: the group on trial, or
+    /// else the one in force.
+    pub fn denying_group(&self) -> Option<(&GroupId, &str)> {
+        self.steps.iter().rev().find_map(|step| match step {
+            Step::Group { group, name, .. } | Step::Trial { group, name } => Some((group, &**name)),
+            _other => None,
+        })
+    }
+
+    /// Whether a group on trial has judged the request.
+    pub fn has_trial(&self) -> bool {
+        self.steps.iter().any(|step| matches!(step, Step::Trial { .. }))
     }
 
     /// Returns lines for a terminal: the decision, the steps, and what would permit the request.

@@ -18,7 +18,7 @@ pub struct Holder {
     pub obligations: Vec<String>,
     /// With the obligation `places`: the largest places at which the subject is permitted.
     pub places: Vec<String>,
-    /// The reason for a denial if the access group were not in observe mode.
+    /// The reason for a denial if the store were not open.
     pub would_deny: Option<String>,
     /// The grants that permit the request. Each of them is sufficient at its places.
     pub grants: Vec<HeldGrant>,
@@ -71,7 +71,7 @@ pub struct Tenure {
     pub place: NamedPlace,
     pub through: Vec<Source>,
     pub obligations: Vec<String>,
-    /// Whether only observe mode permitted the request.
+    /// Whether the request was permitted only because the store was open.
     pub is_observed: bool,
     /// The entry with which it started. `None` if that lies before the searched history.
     pub granted: Option<Cause>,

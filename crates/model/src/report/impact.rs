@@ -1,5 +1,6 @@
 //! The access that a change gives and takes.
 
+use std::fmt;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -8,6 +9,11 @@ use crate::access::{Class, Levels};
 use crate::ids::{EndpointId, OrgCode, ResourceId, StoreCode};
 use crate::report::entitlements::Entitlement;
 use crate::report::wording::{among, counted, stores_and_tills};
+
+pub mod usage;
+
+/// Follows the name of an open group in an [`ImpactRow`]. Digests cover it, so it cannot change.
+pub const OPEN_SUFFIX: &str = " (observing)";
 
 /// The impact of a change on the access in one or more orgs.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
@@ -64,8 +70,8 @@ pub struct ImpactRow {
     pub tills: u64,
     /// Some of the stores.
     pub examples: Vec<StoreCode>,
-    /// Cells of the matrix that are gained: resource, class and levels. Empty if either group only
-    /// observes.
+    /// Cells of the matrix that are gained: resource, class and levels. Empty if either group is
+    /// open.
     pub cells_gained: Vec<(ResourceId, Class, Levels)>,
     /// Cells that are lost.
     pub cells_lost: Vec<(ResourceId, Class, Levels)>,
@@ -83,13 +89,53 @@ pub struct ImpactRow {
     /// The org, if the change is about several.
     #[serde(default)]
     pub org: Option<OrgCode>,
+    /// The endpoints gained that no gained cell accounts for, as when a narrowed resource widens.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub parts_gained: Vec<ResourcePart>,
+    /// The endpoints lost that no lost cell accounts for.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub parts_lost: Vec<ResourcePart>,
+}
+
+/// Some endpoints of one resource and class.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct ResourcePart {
+    /// `None` for endpoints without a resource.
+    pub resource: Option<(ResourceId, Class)>,
+    /// Number of endpoints.
+    pub endpoints: u64,
+    /// Some of them.
+    pub examples: Vec<EndpointId>,
+}
+
+impl ResourcePart {
+    /// `Customer (Data)`.
+    pub fn name(&self) -> String {
+        match &self.resource {
+            Some((resource, class)) => format!("{resource} ({class})"),
+            None => "no resource".to_owned(),
+        }
+    }
+}
+
+impl fmt::Display for ResourcePart {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let count = counted(self.endpoints, "endpoint");
+        write!(f, "{count} of {}: {}", self.name(), among(&self.examples, self.endpoints))
+    }
+}
+
+/// The name of a row's group, as users read it.
+fn group_label(name: Option<&str>) -> String {
+    let name = name.unwrap_or("no group");
+    name.strip_suffix(OPEN_SUFFIX).map_or_else(|| name.to_owned(), |name| format!("{name} (open)"))
 }
 
 impl ImpactRow {
     /// Describes the class and its change: `3 stores and 9 tills: POS → Kiosk: …`, or `1 till in
     /// Kiosk: …` if the group stays the same.
     pub fn heading(&self) -> String {
-        let [from, to] = [&self.from, &self.to].map(|group| group.as_deref().unwrap_or("no group"));
+        let [from, to] = [&self.from, &self.to].map(|group| group_label(group.as_deref()));
         let groups = if from == to { format!(" in {to}") } else { format!(": {from} → {to}") };
         format!(
             "{}{}{}{groups}: {} gained, {} lost",
@@ -99,6 +145,11 @@ impl ImpactRow {
             counted(self.endpoints_gained, "endpoint"),
             counted(self.endpoints_lost, "endpoint"),
         )
+    }
+
+    /// Whether the stores are open to every call after the change.
+    pub fn is_open_after(&self) -> bool {
+        self.to.as_ref().is_some_and(|name| name.ends_with(OPEN_SUFFIX))
     }
 
     /// The tills of the class with a verb, as in `1 till loses`. A store can send requests itself,
@@ -123,6 +174,17 @@ impl Impact {
             || self.places.iter().any(|row| !row.opens)
     }
 
+    /// The impact as a digest covers it. Releases must agree on digests, so this omits the parts of
+    /// resources, which the preceding release lacks. The endpoints of those parts are covered.
+    pub fn for_digest(&self) -> Self {
+        let mut impact = self.clone();
+        for row in &mut impact.rows {
+            row.parts_gained.clear();
+            row.parts_lost.clear();
+        }
+        impact
+    }
+
     /// Describes the impact in sentences, such as "37 tills lose Write on Points (Data)".
     pub fn lines(&self) -> Vec<String> {
         if self.is_none() {
@@ -132,10 +194,15 @@ impl Impact {
         let mut lines = Vec::new();
         for row in &self.rows {
             lines.push(row.heading());
-            for (verb, cells) in [("lose", &row.cells_lost), ("gain", &row.cells_gained)] {
+            for (verb, cells, parts) in [
+                ("lose", &row.cells_lost, &row.parts_lost),
+                ("gain", &row.cells_gained, &row.parts_gained),
+            ] {
+                let clause = row.clause(verb);
                 for (resource, class, levels) in cells {
-                    lines.push(format!("  {} {levels} on {resource} ({class})", row.clause(verb)));
+                    lines.push(format!("  {clause} {levels} on {resource} ({class})"));
                 }
+                lines.extend(parts.iter().map(|part| format!("  {clause} {part}")));
             }
         }
 

@@ -209,6 +209,9 @@ pub enum Item {
         group: Option<(GroupId, Arc<str>)>,
         /// How the store gets that group.
         via: Option<Via>,
+        /// The group on trial and its name: the store's own trial, or the default's.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        trial: Option<(GroupId, Arc<str>)>,
         tills: u64,
         /// The break-glass allocation that runs there, if any. The group is then only temporary.
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -243,6 +246,8 @@ pub enum Item {
         inherited: u64,
         /// Whether it is the org's default.
         default: bool,
+        #[serde(default)]
+        trial: GroupTrial,
     },
     User {
         user: Arc<User>,
@@ -421,6 +426,18 @@ impl Item {
         };
         kinds.split(' ').any(|kind| kind.starts_with(word))
     }
+}
+
+/// Where an access group is observed (AG-33). The counts are of the stores that the viewer sees.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct GroupTrial {
+    /// Stores that have it on trial, as their own or as the default's.
+    pub stores: u64,
+    /// Stores that are open with it.
+    pub open: u64,
+    /// Whether it is on trial as the default.
+    pub default: bool,
 }
 
 /// A permission set that a user has through a user group.

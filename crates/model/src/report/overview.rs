@@ -24,6 +24,9 @@ pub struct Overview {
     pub applications: Option<ApplicationCounts>,
     /// The active access groups, those with the most stores first.
     pub groups: Listed<GroupShare>,
+    /// The access groups on trial, each with the number of stores that try it. `is_default` marks
+    /// the default's trial.
+    pub trials: Listed<GroupShare>,
     /// Zones and concepts that are themselves suspended, each with its number of stores.
     pub suspended_places: Listed<(Place, u64)>,
     /// Break-glass allocations, the first to end first.
@@ -57,7 +60,7 @@ pub struct StoreCounts {
     pub closed: u64,
     /// Stores that are themselves suspended.
     pub suspended: u64,
-    /// Stores whose access group is observed and not enforced.
+    /// Stores that are open, because their access group is not enforced. Trials do not count.
     pub observed: u64,
     pub tills: u64,
     /// Active tills of open stores.

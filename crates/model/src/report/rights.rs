@@ -68,8 +68,11 @@ pub struct Source {
 pub struct AppliedGroup {
     pub name: String,
     pub basis: Basis,
-    /// Whether calls that the group would deny are permitted and logged (AG-33).
+    /// Whether the store is open: calls that the group would deny are permitted (AG-33).
     pub observes: bool,
+    /// The name of the group that is on trial beside it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub trial: Option<String>,
     /// The position of the group in [`Rights::sources`].
     pub source: usize,
 }

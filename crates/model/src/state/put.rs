@@ -412,6 +412,9 @@ impl OrgState {
         if let Some(group) = &old.group {
             leave(&mut self.allocated, group, code);
         }
+        if let Some(trial) = &old.trial {
+            leave(&mut self.on_trial, trial, code);
+        }
         if let Some(zone) = &old.zone {
             leave(&mut self.zone_stores, zone, code);
         }
@@ -426,6 +429,9 @@ impl OrgState {
             org.unlink_store(code);
             if let Some(group) = &store.group {
                 org.allocated.entry(group.clone()).or_default().insert(code.clone());
+            }
+            if let Some(trial) = &store.trial {
+                join(&mut org.on_trial, trial, code);
             }
             if let Some(zone) = &store.zone {
                 org.zone_stores.entry(zone.clone()).or_default().insert(code.clone());

@@ -99,7 +99,7 @@ pub(crate) struct Mapped<'a> {
     id: Cow<'a, str>,
     /// The place, if the resource is a store.
     store: Option<String>,
-    /// The resource for the deny feed and the decision log, if it is an endpoint or a module.
+    /// The resource for recorded denials and the decision log, if it is an endpoint or a module.
     pub label: String,
     /// No endpoint has the route's template. It must be denied without a check, in which another
     /// endpoint could match its path.

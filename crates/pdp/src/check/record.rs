@@ -1,12 +1,11 @@
 //! Decides a parsed request for a caller, and records the decision in the metrics, the usage
-//! queue, the deny feed and the decision log.
+//! queue, the denials and the decision log.
 
 use std::borrow::Cow;
 
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::condition::Properties;
 use bailiwick_policy::decide::PolicyView;
-use bailiwick_policy::decide::evaluate::MatchedEndpoint;
 use bailiwick_policy::decide::reason::DecisionReason;
 use bailiwick_policy::decide::request::{Ask, Decision, Reason, Request, Subject, Verdict};
 use bailiwick_policy::decide::selection::Selected;
@@ -18,7 +17,7 @@ use crate::Pdp;
 use crate::authn::Authenticated;
 use crate::consistency::ReadView;
 use crate::decision_log::{Answered, Asked};
-use crate::deny_feed::DeniedRequest;
+use crate::denials::{DeniedRequest, template_of};
 
 /// Whether a decision is about a real call.
 #[derive(Clone, Copy)]
@@ -91,7 +90,7 @@ impl Pdp {
         }
     }
 
-    /// Adds a denial to the deny feed, and a sample of all decisions to the decision log.
+    /// Records a denial, and writes a sample of all decisions to the decision log.
     /// `vetoed` is the reason why the caller is denied although the policy permits the request.
     pub(super) fn record(
         &self,
@@ -105,19 +104,24 @@ impl Pdp {
         let request = &selected.request;
         let answer = self.answered(read, decision, selected.reason(decision), vetoed);
 
-        // Nobody could read the feed of an unknown organisation.
-        if answer.is_denial() && decision.reason != Reason::OrgUnknown {
+        let denial = match answer.decision {
+            Verdict::Deny => Some(answer.reason),
+            Verdict::Permit => answer.would_deny.map(Reason::as_str),
+            Verdict::Indeterminate => None,
+        };
+        // An organisation that is hidden from the caller must not get its denials.
+        if let Some(reason) = denial.filter(|_| decision.reason != Reason::OrgUnknown) {
             let (action, target) = describe(request, selected.label(decision), resource.text);
-            let subject = request.subject.to_string();
             let denied = DeniedRequest {
                 org: request.org,
-                subject: &subject,
+                subject: request.subject,
                 method: &action,
                 path: &target,
                 place: request.context.place,
-                revision: read.view.revision,
+                reason,
+                observed: answer.decision == Verdict::Permit,
             };
-            self.deny_feed().record(denied, &answer);
+            self.denials().record(&read.view, &denied);
         }
 
         self.log(caller, selected, resource, read, decision, vetoed);
@@ -158,7 +162,7 @@ impl Pdp {
         }
 
         let (action, target) = describe(request, selected.label(decision), resource.text);
-        let endpoint = endpoint_template(&read.view.state, request.org, &action, resource.text);
+        let endpoint = endpoint_template(&read.view, request.org, &action, resource.text);
         let store = store_of(request.subject);
         let asked = Asked {
             org: request.org,
@@ -237,18 +241,16 @@ pub(crate) fn loggable_path(path: &str) -> Cow<'_, str> {
 /// The template of the endpoint that a call matches, or `*` if it matches none. `None` if the
 /// request is not a call of an endpoint.
 fn endpoint_template<'a>(
-    state: &'a State,
+    view: &'a PolicyView,
     org: &str,
     action: &str,
     resource: &str,
 ) -> Option<&'a str> {
     match Ask::parse(action, resource) {
         Ok(Ask::Endpoint { method, path }) => {
-            let found = state
-                .orgs
-                .get(org)
-                .and_then(|org| MatchedEndpoint::find(&state.platform, org, method, path).ok());
-            Some(found.map_or("*", |endpoint| endpoint.template()))
+            let found = view.state.orgs.get(org).zip(view.index.endpoint_of(org, method, path));
+            let template = found.and_then(|(org, id)| template_of(&view.state.platform, org, id));
+            Some(template.unwrap_or("*"))
         }
         Ok(Ask::Module { .. } | Ask::Scope { .. } | Ask::Entity { .. } | Ask::Rule { .. })
         | Err(_) => None,

@@ -78,7 +78,7 @@ pub(crate) struct Answered {
 }
 
 impl Answered {
-    /// Whether the request was denied, or would have been outside observe mode.
+    /// Whether the request was denied, or was marked `would_deny`.
     pub fn is_denial(&self) -> bool {
         self.decision != Verdict::Permit || self.would_deny.is_some()
     }

@@ -25,7 +25,7 @@ pub const REVISION: &str = "x-bailiwick-revision";
 pub const OBLIGATIONS: &str = "x-bailiwick-obligations";
 /// The places to which the permit is limited.
 pub const PLACES: &str = "x-bailiwick-places";
-/// Why the call would be denied if its access group were not in observe mode.
+/// Why the group on trial, or that of an open store, would deny the call.
 pub const WOULD_DENY: &str = "x-bailiwick-would-deny";
 /// The age of the policy in milliseconds, if the node could not confirm that it is current.
 pub const STALE: &str = "x-bailiwick-stale";

@@ -2,15 +2,18 @@
 //!
 //! A filter drops uses that were already seen in the current minute. The rest wait in a bounded
 //! queue until the owner of the [`UsageRecorder`] collects them and works out the grants involved.
+//! The endpoints that stores and applications call are far more, and are recorded as bits instead.
 
 mod queue;
 
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::decide::request::{Decision, Request, Verdict};
 use bailiwick_policy::decide::{PolicyView, decide_noting};
-use bailiwick_policy::ids::Revision;
+use bailiwick_policy::ids::{EndpointId, OrgCode, Revision};
+use bailiwick_policy::model::report::calls::Caller;
 use bailiwick_policy::usage::RecentUses;
 use parking_lot::Mutex;
 
@@ -58,7 +61,7 @@ impl UsageRecorder {
 
     /// Like [`Self::decide`], for a request that does not count as a check.
     #[inline]
-    pub(crate) fn note(&self, view: &PolicyView, request: &Request<'_>) -> Decision {
+    pub fn note(&self, view: &PolicyView, request: &Request<'_>) -> Decision {
         let (decision, is_new) = decide_noting(&view.index, request, &self.filter);
         if is_new {
             self.record(Use::Request(view.revision, Box::new(OwnedRequest::new(request))));
@@ -92,6 +95,17 @@ impl UsageRecorder {
     /// Removes all queued uses, each with its minute since the Unix epoch.
     pub fn take(&self) -> Vec<(u32, Use)> {
         self.queue.lock().take()
+    }
+
+    /// Removes the permitted calls, and passes them to `each` by caller. A caller can occur several
+    /// times. Returns the number of calls of each org that were dropped since the last collection.
+    ///
+    /// This can take long, but no check waits for it.
+    pub fn take_calls(
+        &self,
+        each: impl FnMut(&OrgCode, &Caller, &[&EndpointId]),
+    ) -> BTreeMap<OrgCode, u64> {
+        self.filter.calls().take(each)
     }
 
     /// Returns uses that the collector had no time for. Returns how many fit into the queue.

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bailiwick_model::access::{Class, Grant, Narrow};
-use bailiwick_model::command::{AllocationRow, Command, GroupRef};
+use bailiwick_model::command::{AllocationRow, Command, Field, GroupRef};
 use bailiwick_model::ids::*;
 use bailiwick_model::limits::{ALLOCATE_STORES_MAX, EXAMPLES_MAX, NARROW_ENDPOINTS_MAX};
 use bailiwick_model::name::Name;
@@ -13,14 +13,19 @@ use bailiwick_model::not_found;
 use bailiwick_model::object::*;
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::state::{GROUP, OrgState, State};
+use bailiwick_model::version::ClusterVersion;
 
 use super::catalogue::resource_unknown;
+use super::trials;
 use crate::draft::Draft;
 use crate::invariants::Transition;
 use crate::names::Bundles;
 use crate::org as org_of;
 
-fn known<'a>(org: &'a OrgState, reference: &GroupRef) -> Result<&'a Arc<Group>, Rejection> {
+pub(super) fn known<'a>(
+    org: &'a OrgState,
+    reference: &GroupRef,
+) -> Result<&'a Arc<Group>, Rejection> {
     org.group(&reference.0).ok_or_else(|| {
         Rejection::new(RejectionCode::GroupUnknown, format!("access group `{reference}` not found"))
     })
@@ -147,7 +152,8 @@ pub(crate) fn check_removable(org: &OrgState, group: &Group) -> Result<(), Rejec
     unallocated(org, group)
 }
 
-/// Checks that a group is not the default, and that no store or application has it (AG-27).
+/// Checks that a group is not the default or on trial, and that no store or application has it
+/// (AG-27).
 pub fn unallocated(org: &OrgState, group: &Group) -> Result<(), Rejection> {
     if org.org.default_group.as_ref() == Some(&group.id) {
         let inheriting = org.stores_inherited(&group.id);
@@ -175,7 +181,16 @@ pub fn unallocated(org: &OrgState, group: &Group) -> Result<(), Rejection> {
         group.name
     );
     Rejection::new(RejectionCode::GroupAllocated, message)
-        .if_any(stores.map(ToString::to_string).chain(applications))
+        .if_any(stores.map(ToString::to_string).chain(applications))?;
+
+    let is_default_trial = org.org.default_trial.as_ref() == Some(&group.id);
+    let default = is_default_trial.then(|| ObjectId::Org(group.org.clone()).to_string());
+    let stores = org.on_trial.get(&group.id).into_iter().flatten().map(ToString::to_string);
+    let message = format!(
+        "access group `{}` is on trial: drop the trial first, with `access-group trial drop`",
+        group.name
+    );
+    Rejection::new(RejectionCode::GroupAllocated, message).if_any(default.into_iter().chain(stores))
 }
 
 /// Checks that an object's group, if it has one, exists and is active (AG-18, AG-22).
@@ -231,7 +246,7 @@ fn is_well_formed(cell: &Grant) -> bool {
 }
 
 /// Allocates a group to stores, instead of the one that they have. `None` makes them inherit the
-/// default (AG-16, AG-17).
+/// default (AG-16, AG-17). With `observe`, the group goes on trial instead (AG-33).
 pub(crate) fn allocate(
     draft: &mut Draft<'_>,
     org: &OrgCode,
@@ -249,23 +264,21 @@ pub(crate) fn allocate(
     }
     check_named_stores(state, stores)?;
 
-    let group = match group {
-        Some(reference) => Some(find_allocatable(state, reference)?.id.clone()),
-        None => None,
-    };
-    if let Some(id) = &group {
-        draft.read(ObjectId::Group(org.clone(), id.clone()));
+    let group = group.map(|reference| find_allocatable(state, reference)).transpose()?;
+    if let Some(group) = group {
+        draft.read(ObjectId::Group(org.clone(), group.id.clone()));
+        if observe && !draft.state.replays_version_1() {
+            trials::start(draft, state, stores, group);
+            return Ok(());
+        }
     }
 
+    let group = group.map(|group| group.id.clone());
     let observe = observe && group.is_some();
     let mut seen = BTreeSet::new();
     for code in stores.iter().filter(|code| seen.insert(*code)) {
         let Some(store) = state.stores.get(code) else { continue };
-        draft.put(Object::Store(Arc::new(Store {
-            group: group.clone(),
-            observe,
-            ..(**store).clone()
-        })));
+        draft.put(Object::Store(Arc::new(Store { observe, ..store.with_group(group.clone()) })));
         crate::time::settle(draft, org, &store.code);
     }
     Ok(())
@@ -284,26 +297,54 @@ pub(crate) fn put_allocations(
         &Command::PutAllocations { org: org.clone(), rows: rows.to_vec() },
     ))?;
 
+    // A proposal or a schedule stores the rows, and older nodes cannot decode that field.
+    if rows.iter().any(|row| !row.trial.is_keep()) {
+        draft.state.cluster_version.require(ClusterVersion::V6)?;
+    }
+
     let mut seen = BTreeSet::new();
     for row in rows.iter().filter(|row| seen.insert(row.store.clone())) {
         let Some(store) = state.stores.get(&row.store) else { continue };
-        let group = match &row.group {
-            Some(reference) => Some(find_allocatable(state, reference)?.id.clone()),
-            None => None,
-        };
+        put_allocation(draft, state, store, row)?;
+    }
+    Ok(())
+}
 
-        // A row with the store's current group, or with the one that it returns to, changes
-        // nothing: observation and break-glass continue. So importing a list that was exported
-        // before or during an emergency does not end break-glass.
-        if group == store.group || group == state.group_after_break_glass(store).0 {
-            continue;
-        }
+fn put_allocation(
+    draft: &mut Draft<'_>,
+    org: &OrgState,
+    store: &Store,
+    row: &AllocationRow,
+) -> Result<(), Rejection> {
+    let resolve = |reference: &GroupRef| find_allocatable(org, reference).map(|it| it.id.clone());
+    let group = row.group.as_ref().map(resolve).transpose()?;
 
-        if let Some(id) = &group {
-            draft.read(ObjectId::Group(org.clone(), id.clone()));
+    // A row with the store's current group, or with the one that it returns to, does not allocate:
+    // an open store stays open, and break-glass continues. So importing a list that was exported
+    // before or during an emergency does not end break-glass.
+    let reallocates = group != store.group && group != org.group_after_break_glass(store).0;
+    let mut wanted = if reallocates { store.with_group(group) } else { store.clone() };
+    match &row.trial {
+        Field::Keep => {}
+        Field::Clear => wanted.trial = None,
+        Field::To(reference) => {
+            let trial = resolve(reference)?;
+            // The row of an export repeats the stored trial, which must stay.
+            if wanted.trial.as_ref() != Some(&trial) {
+                wanted = org.store_with_trial(&wanted, Some(trial));
+            }
         }
-        draft.put(Object::Store(Arc::new(Store { group, observe: false, ..(**store).clone() })));
-        crate::time::settle(draft, org, &store.code);
+    }
+    if wanted == *store {
+        return Ok(());
+    }
+
+    for id in wanted.group.iter().chain(&wanted.trial) {
+        draft.read(ObjectId::Group(store.org.clone(), id.clone()));
+    }
+    draft.put(Object::Store(Arc::new(wanted)));
+    if reallocates {
+        crate::time::settle(draft, &store.org, &store.code);
     }
     Ok(())
 }

@@ -201,7 +201,7 @@ fn merge_changes(
             continue;
         };
         match result {
-            Some(object) => draft.put(object),
+            Some(object) => draft.put(merge::without_opening(object, &replanned)),
             None => draft.remove(&id),
         }
     }

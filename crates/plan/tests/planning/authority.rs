@@ -100,7 +100,11 @@ fn commands() -> Vec<(&'static str, Command)> {
             "import allocations",
             Command::PutAllocations {
                 org: org(),
-                rows: vec![AllocationRow { store: id("north-1"), group: Some("Admin".into()) }],
+                rows: vec![AllocationRow {
+                    store: id("north-1"),
+                    group: Some("Admin".into()),
+                    trial: Field::Keep,
+                }],
             },
         ),
         (

@@ -410,6 +410,7 @@ fn world(stores: usize) -> Fallible<State> {
         default_group,
         meta: meta.clone(),
         default_observe: false,
+        default_trial: None,
     })));
     let resource = |at: usize| format!("Resource {at}").parse();
     for at in 0..RESOURCES {
@@ -477,6 +478,7 @@ fn world(stores: usize) -> Fallible<State> {
             details: None,
             meta,
             observe: false,
+            trial: None,
         })));
     }
     let till_code: bailiwick_policy::ids::TillCode = "till-1".parse()?;

@@ -1,6 +1,7 @@
 //! What it costs a check that its permit is noted as a use: the same requests decided with and
 //! without, in turns. All of them have been noted before, as all but the first of a minute have.
-//! What it says of deciding plainly twice is noise.
+//! "First call" is the cost just after the recorded calls were collected. What it says of deciding
+//! plainly twice is noise.
 
 use std::cell::Cell;
 use std::hint::black_box;
@@ -55,6 +56,12 @@ pub fn measure<'a>(
             }
         }
     }
+    let first_calls = (0..ROUNDS).map(|_| {
+        sieve.calls().take(|_, _, _| {});
+        all(&noting) - all(&plainly)
+    });
+    figures.push((named(what, "permit, first call"), "ns", median(first_calls)));
+
     let [plain, noted, again] = took;
     let more = |than: &[f64]| median(than.iter().zip(&plain).map(|(one, plain)| one - plain));
     figures.push((named(what, "permit, mean"), "ns", median(plain.iter().copied())));
@@ -63,7 +70,7 @@ pub fn measure<'a>(
     figures.push((
         named(what, "permit, new again"),
         "%",
-        100.0 * new.get() as f64 / (requests.len() * ROUNDS) as f64,
+        100.0 * new.get() as f64 / (requests.len() * 2 * ROUNDS) as f64,
     ));
     Ok(())
 }

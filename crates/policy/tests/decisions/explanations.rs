@@ -139,9 +139,22 @@ fn replay_access_group(steps: &[Step]) -> Result<Decision, Reason> {
     let permit =
         if via == Via::Explicit { Reason::PermitGroup } else { Reason::PermitDefaultGroup };
 
+    let trial = steps.iter().position(|step| matches!(step, Step::Trial { .. }));
+    let (in_force, on_trial) = steps.split_at(trial.unwrap_or(steps.len()));
+    let reason = replay_cell(in_force, permit);
+    if !observes && reason.verdict() == Verdict::Deny {
+        return Ok(reason.into());
+    }
+
+    let observed = if on_trial.is_empty() { reason } else { replay_cell(on_trial, permit) };
+    let would_deny = (observed.verdict() == Verdict::Deny).then_some(observed);
+    Ok(Decision { would_deny, ..permit.into() })
+}
+
+fn replay_cell(steps: &[Step], permit: Reason) -> Reason {
     let cell =
         find_step!(steps, Step::Cell { held, needed, left_out, .. } => (*held, *needed, *left_out));
-    let reason = match cell {
+    match cell {
         // An endpoint without a resource can only be reached by other routes than access groups,
         // and a till has none.
         None => Reason::ResourceNone,
@@ -150,12 +163,7 @@ fn replay_access_group(steps: &[Step]) -> Result<Decision, Reason> {
         Some((held, ..)) if held.is_empty() => Reason::ResourceNone,
         Some((_, needed, _)) if needed == Levels::R => Reason::NeedsRead,
         Some(_) => Reason::NeedsWrite,
-    };
-
-    if observes && reason.verdict() == Verdict::Deny {
-        return Ok(Decision { would_deny: Some(reason), ..permit.into() });
     }
-    Ok(reason.into())
 }
 
 proptest! {

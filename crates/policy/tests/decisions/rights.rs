@@ -99,7 +99,8 @@ proptest! {
             }
             for endpoint in org.endpoints.values().filter(|endpoint| endpoint.matchable) {
                 let Some((method, path)) = call_to(&state, org, &endpoint.id) else { continue };
-                let decision = evaluate::decide(&state, &Request::call(ORGS[0], subject, method, &path));
+                let request = Request::call(ORGS[0], subject, method, &path);
+                let decision = evaluate::without_trial(&state, &request, evaluate::decide(&state, &request));
                 let name = format!("{method} {}", endpoint.template);
                 let listed = rights.endpoints.iter().any(|right| right.name == name);
                 prop_assert_eq!(listed, decision.verdict() == Verdict::Permit, "{} {}", subject, name);

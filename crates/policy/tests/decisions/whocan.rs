@@ -60,7 +60,8 @@ fn brute_force(
                 ask: deed.ask,
                 context: deed.context,
             };
-            let decision: Decision = evaluate::decide(state, &request);
+            let decision: Decision =
+                evaluate::without_trial(state, &request, evaluate::decide(state, &request));
             (decision.verdict() == Verdict::Permit)
                 .then(|| (kind, PermittedSubject { subject: subject.as_str().into(), decision }))
         })

@@ -1,8 +1,8 @@
-//! Groups that are narrowed, deactivated, or only observed (AG-6, AG-12, AG-27 to AG-29, AG-33).
+//! Groups that are narrowed, deactivated, or not enforced (AG-6, AG-12, AG-27 to AG-29, AG-33).
 
 use bailiwick_fixtures::world::*;
 use bailiwick_policy::access::{Class, Narrow};
-use bailiwick_policy::command::{AllocationRow, Command};
+use bailiwick_policy::command::{AllocationRow, Command, Field};
 use bailiwick_policy::decide::evaluate;
 use bailiwick_policy::decide::request::{Decision, Reason, Request, Subject, Verdict};
 use bailiwick_policy::ids::{ObjectId, Tick};
@@ -227,17 +227,10 @@ fn ag_29_a_deactivated_group_comes_back_and_no_group_is_deleted() {
 }
 
 #[test]
-fn ag_33_what_an_observing_group_would_deny_is_permitted_and_marked() {
+fn ag_33_what_the_group_of_an_open_store_would_deny_is_permitted_and_marked() {
     let mut world = kiosk();
     world.ok(narrowed("Kiosk", "Points", "R", except(&["GET /v2/points/{}"])));
-    let observe = |observe: bool| Command::Allocate {
-        org: id("acme"),
-        stores: vec![id("north-1")],
-        tills: Vec::new(),
-        group: Some("Kiosk".into()),
-        observe,
-    };
-    world.ok(observe(true));
+    world.leave_open(&store_id("north-1"));
     let would =
         |line: &str| (decide_call(&world, line).reason, decide_call(&world, line).would_deny);
     assert_eq!(would("till:north-1/t1 GET /v2/customers"), (Reason::PermitGroup, None));
@@ -256,13 +249,14 @@ fn ag_33_what_an_observing_group_would_deny_is_permitted_and_marked() {
     // Denials that aren't due to the group are still enforced.
     assert_eq!(would("till:north-1/t1 GET /nowhere"), (Reason::EndpointUnknown, None));
     assert_eq!(would("till:north-1/t9 GET /v2/stores"), (Reason::TillUnknown, None));
-    world.ok(observe(false));
+    world.ok(allocate(&["north-1"], Some("Kiosk")));
     assert_eq!(decide_call(&world, "till:north-1/t1 GET /v2/stores").reason, Reason::ResourceNone);
 }
 
 #[test]
-fn ag_33_a_default_observes_for_those_who_inherit_it() {
+fn ag_33_an_open_default_opens_those_who_inherit_it() {
     let mut world = kiosk();
+    world.ok(default(None));
     world.ok(Command::SetDefault { org: id("acme"), group: Some("Kiosk".into()), observe: true });
     let inherits = decide_call(&world, "till:north-2/t1 GET /v2/stores");
     assert_eq!(
@@ -295,7 +289,11 @@ fn ag_40_allocations_come_by_rows_all_or_none() {
         org: id("acme"),
         rows: rows
             .iter()
-            .map(|(store, group)| AllocationRow { store: id(store), group: group.map(Into::into) })
+            .map(|(store, group)| AllocationRow {
+                store: id(store),
+                group: group.map(Into::into),
+                trial: Field::Keep,
+            })
             .collect(),
     };
     world.ok(rows(&[("north-1", None), ("north-2", Some("Kiosk")), ("south-1", Some("Admin"))]));

@@ -492,26 +492,52 @@ fn ag_34_and_ag_35_codes_of_a_denial_and_of_no_decision() {
 }
 
 #[test]
-fn a_remedy_takes_nothing_away_if_a_group_grants_as_much_and_goes_on_observing() {
-    let mut world = World::acme();
-    world.ok(create_group("Kiosk", &[("Customer", "R")]));
+fn a_remedy_takes_nothing_away_if_a_group_grants_as_much() {
+    let mut world = with_cells(&[("Customer", "R")]);
     // It would permit the call, and grants less than any other group.
     world.ok(create_group("Old", &[("Points", "W")]));
-    world.ok(Command::Allocate {
-        org: id("acme"),
-        stores: vec![id("north-1")],
-        tills: Vec::new(),
-        group: Some("Kiosk".into()),
-        observe: true,
-    });
+
     let asked = Request::call("acme", Subject::Store("north-1"), "POST", "/v2/points");
     let remedies = explain(&world.state, &asked).remedies;
     let remedy =
         remedies.iter().find(|remedy| remedy.text.starts_with("allocate")).expect("another group");
-    assert!(remedy.text.ends_with("instead of `Kiosk`"), "{}", remedy.text);
+    assert!(remedy.text.ends_with("instead of `Tills`"), "{}", remedy.text);
     remedy.commands.iter().for_each(|command| drop(world.ok(command.clone())));
-    assert!(world.store("north-1").observe);
     assert_eq!(world.check("store:north-1 GET /v2/customers"), Reason::PermitGroup);
+}
+
+#[test]
+fn ag_33_the_remedies_for_a_trial_repair_it_and_change_no_access() {
+    let trying = || {
+        let mut world = World::acme();
+        world.ok(endpoints(&[("DELETE", "/v2/customers", "Customer", Class::Data)]));
+        world.ok(create_group("Lean", &[("Customer", "R")]));
+        world.ok(Command::Allocate {
+            org: id("acme"),
+            stores: vec![id("north-1")],
+            tills: Vec::new(),
+            group: Some("Lean".into()),
+            observe: true,
+        });
+        world
+    };
+    let call = |method| Request::call("acme", Subject::Store("north-1"), method, "/v2/customers");
+
+    let remedies = explain(&trying().state, &call("POST")).remedies;
+    assert_eq!(
+        remedies[0].text,
+        "allow `POST /v2/customers` in Customer Data in group `Lean` (on trial)"
+    );
+
+    for (at, remedy) in remedies.iter().enumerate() {
+        let mut world = trying();
+        remedy.commands.iter().for_each(|command| drop(world.ok(command.clone())));
+
+        let would_deny = |method| explain(&world.state, &call(method)).would_deny.is_some();
+        assert!(!would_deny("GET") && !would_deny("POST"), "{}", remedy.text);
+        assert_eq!(would_deny("DELETE"), at == 0, "{}", remedy.text);
+        assert_eq!(world.check("store:north-1 POST /v2/points"), Reason::PermitDefaultGroup);
+    }
 }
 
 #[test]

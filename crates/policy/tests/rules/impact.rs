@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bailiwick_fixtures::sequences::{play, steps, world_of_own_endpoints};
 use bailiwick_fixtures::world::*;
-use bailiwick_policy::access::Class;
+use bailiwick_policy::access::{Class, Narrow};
 use bailiwick_policy::command::{Command, PutMode};
 use bailiwick_policy::decide::evaluate;
 use bailiwick_policy::decide::evaluate::MatchedEndpoint;
@@ -267,26 +267,44 @@ fn ag_21_no_pair_of_short_templates_makes_a_call_ambiguous_without_a_warning() {
     assert!(ambiguous_pairs > 100, "only {ambiguous_pairs} pairs are ambiguous");
 }
 
-/// A group that observes permits what its cells don't.
+/// An open group permits what its cells don't, so the endpoints are named instead of cells.
 #[test]
-fn ag_33_cells_are_neither_gained_nor_lost_where_a_group_observes() {
+fn ag_33_cells_are_neither_gained_nor_lost_where_a_group_is_open() {
     let mut world = World::acme();
     world.ok(create_group("Readers", &[("Customer", "R")]));
-    let observing =
+    world.ok(default(None));
+    let open =
         Command::SetDefault { org: id("acme"), group: Some("Readers".into()), observe: true };
-    // One line tells how many endpoints; none follows that tells of cells.
-    let one = |lines: &[String], start: &str| {
-        assert!(matches!(lines, [line] if line.starts_with(start)), "{lines:?}")
-    };
-    one(
-        &impact_of(&world, observing.clone()).lines(),
-        "3 stores and 3 tills: POS → Readers (observing): ",
+
+    let opening = impact_of(&world, open.clone());
+    let row = &opening.rows[0];
+    assert!(row.heading().starts_with("3 stores and 3 tills: no group → Readers (open): "));
+    assert_eq!(row.to.as_deref(), Some("Readers (observing)"), "digests cover this spelling");
+    assert!(row.cells_gained.is_empty());
+    assert_eq!(row.parts_gained.iter().map(|it| it.endpoints).sum::<u64>(), row.endpoints_gained);
+
+    world.ok(open);
+    let closing = impact_of(&world, default(Some("POS")));
+    let row = &closing.rows[0];
+    assert!(row.heading().contains("Readers (open) → POS: 0 endpoints gained, "));
+    assert!(row.cells_lost.is_empty() && !row.parts_lost.is_empty());
+}
+
+#[test]
+fn ag_21_a_narrowed_resource_is_named_without_changing_the_digest() {
+    let mut world = World::acme();
+    world.ok(create_group("Lean", &[("Customer", "RW")]));
+    world.ok(default(Some("Lean")));
+    let only = Narrow::Only(vec![id("GET /v2/customers")]);
+
+    let found = impact_of(&world, narrowed("Lean", "Customer", "RW", only));
+    assert_eq!(
+        found.lines()[1..],
+        ["  3 tills lose 1 endpoint of Customer (Data): POST /v2/customers"]
     );
-    world.ok(observing);
-    one(
-        &impact_of(&world, default(Some("POS"))).lines(),
-        "3 stores and 3 tills: Readers (observing) → POS: 0 endpoints gained, ",
-    );
+
+    let digested = serde_json::to_string(&found.for_digest()).unwrap();
+    assert!(!digested.contains("parts_"), "the preceding release lacks those fields: {digested}");
 }
 
 #[test]

@@ -24,6 +24,7 @@ fn same_derived(left: &State, right: &State) -> Result<(), TestCaseError> {
     for (left, right) in left.orgs.values().zip(right.orgs.values()) {
         prop_assert_eq!(&left.names, &right.names);
         prop_assert_eq!(&left.allocated, &right.allocated);
+        prop_assert_eq!(&left.on_trial, &right.on_trial);
         prop_assert_eq!(&left.zone_stores, &right.zone_stores);
         prop_assert_eq!(&left.concept_stores, &right.concept_stores);
         prop_assert_eq!(&left.resource_endpoints, &right.resource_endpoints);
@@ -68,6 +69,9 @@ fn check_invariants(state: &State) -> Result<(), TestCaseError> {
             );
         }
         prop_assert!(org.org.default_group.as_ref().is_none_or(|id| org.groups.contains_key(id)));
+        for trial in org.on_trial.keys().chain(&org.org.default_trial) {
+            prop_assert!(org.groups.get(trial).is_some_and(|group| group.active));
+        }
         for store in org.stores.values() {
             prop_assert!(store.group.as_ref().is_none_or(|id| org.groups.contains_key(id)));
             prop_assert!(store.zone.as_ref().is_none_or(|code| org.zones.contains_key(code)));

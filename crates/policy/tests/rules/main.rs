@@ -41,6 +41,7 @@ mod requests;
 mod rule_reports;
 mod staff;
 mod trees;
+mod trials;
 mod unrelated_changes;
 mod version_1;
 mod workflow;

@@ -132,6 +132,7 @@ mod tests {
             active: true,
             default_group: None,
             default_observe: false,
+            default_trial: None,
             meta: Meta::default(),
         })));
         for number in 0..=PAGE_ROWS_MAX {

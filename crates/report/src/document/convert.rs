@@ -232,6 +232,7 @@ pub(super) fn org_part(org: &OrgState) -> OrgPart {
         suspended: !org.org.active,
         default_group: org.org.default_group.clone(),
         default_observe: org.org.default_observe,
+        default_trial: org.org.default_trial.clone(),
         contact: settings.and_then(|settings| settings.contact.clone()),
         least_privilege_registration: settings
             .is_some_and(|settings| settings.least_privilege_registration),
@@ -484,6 +485,7 @@ pub(super) fn store_part(org: &OrgState, store: &Store) -> StorePart {
         suspended: !store.active,
         group,
         observe,
+        trial: store.trial.clone(),
         details: store.details.as_deref().map(|details| StoreDetails {
             time_zone: details.time_zone.as_deref().map(|zone| explicit_time_zone(zone).into()),
             ..details.clone()

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use bailiwick_model::ids::GroupId;
 use bailiwick_model::object::*;
 use bailiwick_model::state::OrgState;
 
@@ -165,12 +166,15 @@ impl Document {
         let Some(part) = &self.org else { return Ok(()) };
 
         let default_group = to.group(&part.default_group);
+        let wanted = [&default_group, &to.group(&part.default_trial)];
+        let default_trial = trial(wanted, Some([&org.org.default_group, &org.org.default_trial]));
         let record = Org {
             org: to.code.clone(),
             name: part.name.clone().unwrap_or_else(|| org.org.name.clone()),
             active: !part.suspended,
             default_observe: part.default_observe && default_group.is_some(),
             default_group,
+            default_trial,
             meta: Meta::default(),
         };
         to.put(Object::Org, record)?;
@@ -191,6 +195,8 @@ impl Document {
     fn put_stores(&self, org: &OrgState, to: &mut Difference<'_>) -> Result<(), BadDocument> {
         for (code, part) in &self.stores {
             let group = to.group(&part.group);
+            let present = org.stores.get(code).map(|store| [&store.group, &store.trial]);
+            let trial = trial([&group, &to.group(&part.trial)], present);
             let details = store_details(org, code, part);
             let store = Store {
                 org: to.code.clone(),
@@ -201,6 +207,7 @@ impl Document {
                 active: !part.suspended,
                 observe: part.observe && group.is_some(),
                 group,
+                trial,
                 details: details.map(Arc::new),
                 meta: Meta::default(),
             };
@@ -283,6 +290,15 @@ impl Document {
         }
         Ok(())
     }
+}
+
+/// An allocated group, and the one on trial.
+type Groups<'a> = [&'a Option<GroupId>; 2];
+
+/// The trial to store. As with a command, allocating a group ends its trial (AG-33).
+fn trial(wanted: Groups<'_>, present: Option<Groups<'_>>) -> Option<GroupId> {
+    let [group, trial] = wanted;
+    trial.clone().filter(|_| trial != group || present == Some(wanted))
 }
 
 fn is_active_owner(part: &UserPart) -> bool {

@@ -228,6 +228,8 @@ parts! {
         suspended: bool,
         default_group: Option<GroupId>,
         default_observe: bool,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        default_trial: Option<GroupId>,
         contact: Option<Arc<str>>,
         #[serde(skip_serializing_if = "is_false")]
         least_privilege_registration: bool,
@@ -325,6 +327,9 @@ parts! {
         /// The group allocated to it; none inherits the default.
         group: Option<GroupId>,
         observe: bool,
+        /// The store's own trial.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        trial: Option<GroupId>,
         #[serde(skip_serializing_if = "BTreeMap::is_empty")]
         labels: Labels
     }

@@ -36,7 +36,7 @@ pub fn nearest(state: &State, request: &Request<'_>, explanation: &Explanation) 
         Reason::ForbiddenToApplications | Reason::PlaceUnknown | Reason::ModuleUnknown => None,
         Reason::ResourceNone | Reason::NeedsRead | Reason::NeedsWrite => {
             let Some(group) = group_of(explanation) else { return ways(explanation) };
-            let cell = explanation.steps.iter().find_map(|step| {
+            let cell = explanation.steps.iter().rev().find_map(|step| {
                 if let Step::Cell { resource, class, held, needed, .. } = step {
                     let resource = resource.clone();
                     let class = *class;
@@ -86,9 +86,7 @@ fn ways(explanation: &Explanation) -> Option<Miss> {
 }
 
 fn group_of(explanation: &Explanation) -> Option<GroupId> {
-    explanation.steps.iter().find_map(|step| {
-        if let Step::Group { group, .. } = step { Some(group.clone()) } else { None }
-    })
+    explanation.denying_group().map(|(group, _)| group.clone())
 }
 
 /// Methods under which the path is known, in their order.

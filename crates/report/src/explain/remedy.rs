@@ -12,7 +12,7 @@ use bailiwick_model::access::{Class, Grant, Levels, Narrow};
 use bailiwick_model::admin_module::AdminModule;
 use bailiwick_model::codec::Compound;
 use bailiwick_model::command::{Actor, Command, Envelope, GroupRef};
-use bailiwick_model::ids::{CredentialId, ObjectId, RequestId, ResourceId};
+use bailiwick_model::ids::{CredentialId, EndpointId, GroupId, ObjectId, RequestId, ResourceId};
 use bailiwick_model::mutation::Mutation;
 use bailiwick_model::name::Name;
 use bailiwick_model::object::{
@@ -146,13 +146,21 @@ fn follow(state: &State, request: &Request<'_>, first: Fix) -> Option<(Size, Rem
     // Where a second person has to approve it, it helps all the same.
     let start = with_an_operator(&without_approval(state, request.org))?;
     let mut tried = start.clone();
+    // A denied request is repaired by the group in force, whatever a trial would say afterwards.
+    let ignores_trial = evaluate::decide(state, request).verdict() != Verdict::Permit
+        && state.orgs.get(request.org).is_some_and(|org| trial_of(org, request).is_some());
+    let is_repaired = |state: &State| {
+        permits(state, request)
+            || ignores_trial && evaluate::decide(state, request).verdict() == Verdict::Permit
+    };
+
     let mut steps = Vec::new();
     let mut next = Some(first);
     while steps.len() < STEPS_MAX {
         let fix = next?;
         step(&mut tried, &fix)?;
         steps.push(fix);
-        if permits(&tried, request) {
+        if is_repaired(&tried) {
             let steps = needed(&start, request, steps);
             let texts: Vec<&str> = steps.iter().map(|fix| fix.text.as_str()).collect();
             let mut after = start.clone();
@@ -281,16 +289,45 @@ fn fixes(state: &State, request: &Request<'_>) -> Vec<Fix> {
         Reason::NoAccessGroup => {
             allocate(org, request).into_iter().chain(set_default(org, request)).collect()
         }
-        Reason::ResourceNone | Reason::NeedsRead | Reason::NeedsWrite => {
-            let all = [edit_cell(org, request), allocate(org, request), copy_group(org, request)];
-            all.into_iter().flatten().collect()
-        }
-        Reason::EndpointExcluded => {
-            admit(org, request).into_iter().chain(allocate(org, request)).collect()
-        }
+        Reason::ResourceNone
+        | Reason::NeedsRead
+        | Reason::NeedsWrite
+        | Reason::EndpointExcluded => grants(org, request, decision.would_deny.is_some()),
         // The request is permitted, or no change to existing objects would permit it.
         _nothing_to_offer => Vec::new(),
     }
+}
+
+/// The access group that denies a request, or would.
+#[derive(Clone, Copy)]
+struct Denier<'a> {
+    group: &'a Arc<Group>,
+    /// Whether the group is on trial, or its store is open. No fix may then start to enforce it.
+    is_observed: bool,
+}
+
+/// Returns the ways to give a store a missing grant.
+fn grants(org: &OrgState, request: &Request<'_>, is_observed: bool) -> Vec<Fix> {
+    let Some(store) = store_of(org, request) else { return Vec::new() };
+    let group = if is_observed {
+        org.observed_group(store).and_then(|id| org.groups.get(id))
+    } else {
+        org.effective_group(store).map(|(group, _)| group)
+    };
+    let Some(group) = group else { return Vec::new() };
+
+    let denier = Denier { group, is_observed };
+    let all = [
+        admit(org, request, denier),
+        edit_cell(org, request, denier),
+        if is_observed { None } else { allocate(org, request) },
+        copy_group(org, request, denier),
+    ];
+    all.into_iter().flatten().collect()
+}
+
+fn trial_of<'a>(org: &'a OrgState, request: &Request<'_>) -> Option<&'a GroupId> {
+    org.trial_of(store_of(org, request)?)
 }
 
 fn resume_org(org: &OrgState) -> Fix {
@@ -432,7 +469,7 @@ fn allocate(org: &OrgState, request: &Request<'_>) -> Option<Fix> {
             stores: vec![store.code.clone()],
             tills: Vec::new(),
             group: Some(GroupRef::from(group.id.clone())),
-            observe: org.observes(store),
+            observe: false,
         },
         text: format!("allocate group `{}` to store `{}`{instead}", group.name, store.code),
     })
@@ -455,26 +492,38 @@ fn set_default(org: &OrgState, request: &Request<'_>) -> Option<Fix> {
     })
 }
 
-/// Adds the missing level to the cell of the group in force.
-fn edit_cell(org: &OrgState, request: &Request<'_>) -> Option<Fix> {
+/// The lowest level that satisfies an endpoint.
+fn least_level(needed: Levels) -> Levels {
+    if needed.contains(Levels::R) { Levels::R } else { Levels::W }
+}
+
+/// Adds the missing level to a cell that covers the endpoint.
+fn edit_cell(org: &OrgState, request: &Request<'_>, denier: Denier<'_>) -> Option<Fix> {
     let (resource, class, needed) = cell(org, request)?;
-    let group = editable(org, request)?;
-    let least = if needed.contains(Levels::R) { Levels::R } else { Levels::W };
+    let group = denier.group;
+    if !group.admits(&resource, class, &endpoint(org, request)?.id) {
+        return None;
+    }
+
+    let least = least_level(needed);
     let narrow = group.cell(&resource, class).and_then(|cell| cell.narrow.clone());
     let grant = Grant { levels: group.levels(&resource, class) | least, resource, class, narrow };
     let text = format!("set {} {} to {}", grant.resource, grant.class, grant.levels);
-    Some(put_cell(org, group, grant, Vec::new(), &text))
+    put_cell(org, denier, grant, Vec::new(), &text)
 }
 
 /// Gives the store a copy of its group that also grants the request, and as little else as a cell
 /// can.
-fn copy_group(org: &OrgState, request: &Request<'_>) -> Option<Fix> {
+fn copy_group(org: &OrgState, request: &Request<'_>, denier: Denier<'_>) -> Option<Fix> {
     let store = store_of(org, request)?;
     let endpoint = endpoint(org, request)?;
     let (resource, class, needed) = cell(org, request)?;
-    let (present, _via) = org.effective_group(store)?;
+    let present = denier.group;
+    if !present.admits(&resource, class, &endpoint.id) {
+        return None;
+    }
 
-    let least = if needed.contains(Levels::R) { Levels::R } else { Levels::W };
+    let least = least_level(needed);
     let cell = match present.cell(&resource, class).filter(|cell| !cell.levels.is_empty()) {
         Some(cell) => Grant { levels: cell.levels | least, ..cell.clone() },
         None => Grant {
@@ -493,8 +542,9 @@ fn copy_group(org: &OrgState, request: &Request<'_>) -> Option<Fix> {
     } else {
         format!("{least} on {} {class}", cell.resource)
     };
+    let action = if denier.is_observed { "put it on trial at" } else { "allocate it to" };
     let text = format!(
-        "create group `{name}` as a copy of `{}` with {added}, and allocate it to store `{}`",
+        "create group `{name}` as a copy of `{}` with {added}, and {action} store `{}`",
         present.name, store.code
     );
 
@@ -511,7 +561,7 @@ fn copy_group(org: &OrgState, request: &Request<'_>) -> Option<Fix> {
             stores: vec![store.code.clone()],
             tills: Vec::new(),
             group: Some(GroupRef::from(name.as_str())),
-            observe: org.observes(store),
+            observe: denier.is_observed,
         },
     ];
     Some(Fix {
@@ -520,49 +570,73 @@ fn copy_group(org: &OrgState, request: &Request<'_>) -> Option<Fix> {
     })
 }
 
-/// Changes a narrowed cell so that it covers the endpoint.
-fn admit(org: &OrgState, request: &Request<'_>) -> Option<Fix> {
+/// Changes a cell so that it permits the endpoint, and no other one that it does not permit yet.
+/// Returns `None` if [`edit_cell`] does just that.
+fn admit(org: &OrgState, request: &Request<'_>, denier: Denier<'_>) -> Option<Fix> {
     let endpoint = endpoint(org, request)?;
-    let (resource, class, _) = cell(org, request)?;
-    let group = editable(org, request)?;
+    let (resource, class, needed) = cell(org, request)?;
+    let present = denier.group.cell(&resource, class).cloned();
+    let present = present.unwrap_or_else(|| Grant::whole(resource.clone(), class, Levels::empty()));
 
-    let mut grant = group.cell(&resource, class)?.clone();
-    let mut widen = Vec::new();
-    grant.narrow = match grant.narrow {
-        Some(Narrow::Only(mut endpoints)) => {
+    let mut grant = Grant { narrow: widened(&present, &endpoint.id), ..present.clone() };
+    if !present.levels.intersects(needed) {
+        grant.levels |= least_level(needed);
+
+        let mut endpoints = permitted(org, &present);
+        let gains_others = permitted(org, &grant).len() > endpoints.len() + 1;
+        if gains_others {
             endpoints.push(endpoint.id.clone());
+            grant.narrow = Some(Narrow::Only(endpoints).in_order());
+        } else if present.admits(&endpoint.id) {
+            return None;
+        }
+    }
+
+    let widen = if grant.narrow.is_none() { vec![(resource, class)] } else { Vec::new() };
+    let text = format!("allow `{}` in {} {}", endpoint.id, grant.resource, grant.class);
+    put_cell(org, denier, grant, widen, &text)
+}
+
+/// The narrowing of a cell once it also covers an endpoint.
+fn widened(cell: &Grant, endpoint: &EndpointId) -> Option<Narrow> {
+    match cell.narrow.clone()? {
+        Narrow::Only(mut endpoints) => {
+            endpoints.push(endpoint.clone());
             Some(Narrow::Only(endpoints).in_order())
         }
-        Some(Narrow::Except(mut endpoints)) => {
-            endpoints.retain(|id| *id != endpoint.id);
+        Narrow::Except(mut endpoints) => {
+            endpoints.retain(|id| id != endpoint);
             (!endpoints.is_empty()).then_some(Narrow::Except(endpoints))
         }
-        None => None,
-    };
-
-    if grant.narrow.is_none() {
-        widen.push((resource, class));
     }
-    let text = format!("allow `{}` in {} {}", endpoint.id, grant.resource, grant.class);
-    Some(put_cell(org, group, grant, widen, &text))
 }
 
-/// The group in force, if it can be edited.
-fn editable<'a>(org: &'a OrgState, request: &Request<'_>) -> Option<&'a Arc<Group>> {
-    let (group, _via) = org.effective_group(store_of(org, request)?)?;
-    (group.kind == GroupKind::Custom).then_some(group)
+/// The endpoints of the catalogue that a cell permits.
+fn permitted(org: &OrgState, cell: &Grant) -> Vec<EndpointId> {
+    let ids = org.resource_endpoints.get(&cell.resource).into_iter().flatten();
+    let permits = |id: &&EndpointId| {
+        org.endpoints.get(*id).is_some_and(|endpoint| {
+            endpoint.is_of(cell) && cell.levels.intersects(endpoint.needed()) && cell.admits(id)
+        })
+    };
+    ids.filter(permits).cloned().collect()
 }
 
+/// Replaces a cell of a group. Returns `None` for a built-in group.
 fn put_cell(
     org: &OrgState,
-    group: &Arc<Group>,
+    Denier { group, is_observed }: Denier<'_>,
     grant: Grant,
     widen: Vec<(ResourceId, Class)>,
     text: &str,
-) -> Fix {
-    let reach = org.stores_explicit(&group.id) + org.stores_inherited(&group.id);
-    Fix {
-        text: format!("{text} in group `{}` (affects {})", group.name, counted(reach)),
+) -> Option<Fix> {
+    let reach = match org.stores_explicit(&group.id) + org.stores_inherited(&group.id) {
+        0 if is_observed => "on trial".to_owned(),
+        stores => format!("affects {}", counted(stores)),
+    };
+
+    (group.kind == GroupKind::Custom).then(|| Fix {
+        text: format!("{text} in group `{}` ({reach})", group.name),
         command: Command::EditGroup {
             org: group.org.clone(),
             group: GroupRef::from(group.id.clone()),
@@ -571,7 +645,7 @@ fn put_cell(
             cells: vec![grant],
             widen,
         },
-    }
+    })
 }
 
 fn counted(stores: u64) -> String {

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bailiwick_decide::authority::rights::AdminRights;
 use bailiwick_decide::authority::visibility::Viewer;
-use bailiwick_decide::evaluate::codes;
 use bailiwick_decide::evaluate::people::{named_place, store_or_till};
+use bailiwick_decide::evaluate::{codes, without_trial};
 use bailiwick_decide::index::Index;
 use bailiwick_decide::reason::DecisionReason;
 use bailiwick_decide::selection::{Asked, Target};
@@ -356,6 +356,7 @@ fn add_new<T: PartialEq>(known: &mut Vec<T>, mut more: Vec<T>) {
 
 /// Describes subjects as `holders` does, for one request.
 struct RequestSearch<'a> {
+    state: &'a State,
     index: &'a Index,
     org: &'a OrgState,
     request: SubjectlessRequest<'a>,
@@ -384,7 +385,7 @@ impl<'a> RequestSearch<'a> {
 
         let users = UserSearch::new(state, index, org, request, within.clone());
         let describer = Describer::new(state, org, viewer, request, within.clone());
-        Some(Self { index, org, request, within, users, describer })
+        Some(Self { state, index, org, request, within, users, describer })
     }
 
     /// Joins the tests that a request leaves open. Those of a rule read as its author wrote them.
@@ -414,7 +415,8 @@ impl<'a> RequestSearch<'a> {
         }
 
         let subject = kind.with_id(id);
-        let decision = decide(self.index, &self.request.by(subject));
+        let request = self.request.by(subject);
+        let decision = without_trial(self.state, &request, decide(self.index, &request));
         let is_there = |(store, _): (&str, _)| {
             store.parse().is_ok_and(|code| self.within.covers(self.org, &Place::Store(code)))
         };

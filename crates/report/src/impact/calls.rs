@@ -110,7 +110,7 @@ fn matcher(templates: &[Template<'_>], side: usize) -> Matcher {
         Source {
             method: template.method,
             template: canonical,
-            target: Target { cell: None, needed: Levels::empty(), route },
+            target: Target { endpoint: route, cell: None, needed: Levels::empty(), route },
         }
     }))
 }

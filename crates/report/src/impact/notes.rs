@@ -8,6 +8,7 @@ use bailiwick_model::ids::ObjectId;
 use bailiwick_model::report::wording::among;
 
 use super::RelevantExamples;
+use super::losses::Loser;
 
 /// The start of a warning about a loss that the impact omits.
 const UNCOUNTED: &str = "not counted in the impact";
@@ -30,6 +31,8 @@ pub(crate) struct Notes {
     pub expanded_places: BTreeSet<String>,
     /// The users who gain an administrative right, now or later.
     pub administrators: BTreeSet<ObjectId>,
+    /// The users and applications who lose anything, now or later.
+    pub losers: Vec<Loser>,
     pub examples: RelevantExamples,
 }
 

@@ -15,6 +15,7 @@ use super::actions::{Action, PlaceChanges};
 use super::calls::Call;
 use super::difference::{Compared, Comparer, Difference};
 use super::hours::ChangedHours;
+use super::losses::Loser;
 use super::moves::{Moves, users_at_reopened_places};
 use super::touched::Touched;
 use super::{Notes, Omitted, Side, action_holders};
@@ -92,6 +93,7 @@ pub(super) fn rows(
     notes.narrowed_lists.extend(narrowed_lists(&comparer, &other_users));
 
     notes.administrators.extend(administrators(before.org, &differences));
+    notes.losers.extend(losers(&before.org.org.org, &differences));
 
     let inexact = actions.iter().filter(|action| action.may_be_overstated());
     notes.overstated.extend(inexact.map(|action| action.name.clone()));
@@ -130,6 +132,23 @@ fn administrators(org_before: &OrgState, differences: &Differences<'_>) -> Vec<O
     let gaining = differences.iter().filter(|((_, it), _)| it.gains_administration(org_before));
     let users = gaining.flat_map(|(_, subjects)| &subjects.users);
     users.map(|id| ObjectId::User(org_before.org.org.clone(), UserId::clone(id))).collect()
+}
+
+/// Returns the users and applications who lose anything, once for each difference.
+fn losers(org: &OrgCode, differences: &Differences<'_>) -> Vec<Loser> {
+    let mut losers = Vec::new();
+    for ((_, difference), subjects) in differences.iter().filter(|((_, it), _)| !it.lost.is_empty())
+    {
+        let users = subjects.users.iter().map(|id| ObjectId::User(org.clone(), UserId::clone(id)));
+        let applications = subjects
+            .applications
+            .iter()
+            .map(|id| ObjectId::Application(org.clone(), ApplicationId::clone(id)));
+
+        let lost = Arc::new(BTreeSet::from_iter(difference.lost.iter().map(|it| it.what.clone())));
+        losers.extend(users.chain(applications).map(|id| Loser { id, lost: lost.clone() }));
+    }
+    losers
 }
 
 /// Returns the lists that the change narrows for any of these users.

@@ -5,6 +5,7 @@
 //! stores is one class, and needs one comparison of two groups.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 use std::sync::Arc;
 
 use bailiwick_decide::evaluate::MatchedEndpoint;
@@ -12,11 +13,13 @@ use bailiwick_model::access::{Class, Levels};
 use bailiwick_model::ids::*;
 use bailiwick_model::limits::EXAMPLES_MAX;
 use bailiwick_model::object::Group;
-use bailiwick_model::report::impact::ImpactRow;
+use bailiwick_model::report::impact::{ImpactRow, OPEN_SUFFIX, ResourcePart};
 use bailiwick_model::state::{ClassKey, Members, OrgState};
 
 use super::calls::Call;
+use super::losses::Fates;
 use super::{Omitted, Side};
+use crate::cancel;
 use crate::entitlements::group_grants;
 
 /// The state of a store or a till: the group in force and whether it only observes. `None` if the
@@ -71,8 +74,7 @@ pub fn rows(
     }
 
     let mut transitions = Transitions::new();
-    let with_break_glass = old.overrides.keys().chain(new.overrides.keys());
-    for code in named.iter().chain(with_break_glass).collect::<BTreeSet<_>>() {
+    for code in single_stores(old, new, named) {
         add_store(&mut transitions, before, after, code, named.contains(code));
     }
     for (class, members) in &classes {
@@ -86,8 +88,78 @@ pub fn rows(
     rows
 }
 
-/// Adds the transitions of one store and its tills. Break-glass ends by itself, so the allocations
-/// after its end are compared too.
+/// Some stores that lose the same calls. A class is enumerated only as far as it is read.
+pub type LosingStores<'a> = (Fates, Box<dyn Iterator<Item = &'a StoreCode> + 'a>);
+
+/// Returns the stores that lose any call, themselves or at a till, now or later. Each occurs once.
+pub fn losing<'a>(
+    before: &Side<'a>,
+    after: &Side<'a>,
+    calls: &[Call<'_>],
+    named: &'a BTreeSet<StoreCode>,
+) -> Vec<LosingStores<'a>> {
+    let old = before.org;
+    let new = after.org;
+    let singles = Rc::new(single_stores(old, new, named));
+
+    let mut alike: BTreeMap<BTreeSet<Transition>, Vec<&StoreCode>> = BTreeMap::new();
+    for &code in singles.iter().filter(|code| old.stores.contains_key(**code)) {
+        cancel::checkpoint();
+        let transitions = transitions_of(before, after, code).into_iter().map(|(_, it)| it);
+        alike.entry(transitions.collect()).or_default().push(code);
+    }
+
+    let mut losing: Vec<LosingStores<'a>> = Vec::new();
+    for (transitions, stores) in alike {
+        losing.push((fates(before, after, calls, &transitions), Box::new(stores.into_iter())));
+    }
+
+    let mut of_classes = Transitions::new();
+    for (class, members) in &old.members {
+        add_class(&mut of_classes, old, new, class, members);
+    }
+    for (transition, Population { classes, .. }) in of_classes {
+        let singles = singles.clone();
+        let stores = classes
+            .into_iter()
+            .flat_map(move |(class, is_open)| stores_of_class(old, class, is_open))
+            .filter(move |code| !singles.contains(code));
+        losing.push((fates(before, after, calls, [&transition]), Box::new(stores)));
+    }
+
+    losing.retain(|(fates, _)| fates.has_loss());
+    losing
+}
+
+/// What becomes of the calls of a store whose members make these transitions.
+fn fates<'t>(
+    before: &Side<'_>,
+    after: &Side<'_>,
+    calls: &[Call<'_>],
+    transitions: impl IntoIterator<Item = &'t Transition>,
+) -> Fates {
+    let mut fates = Fates::default();
+    for transition in transitions {
+        let old = Access::new(before.org, &transition.from);
+        let new = Access::new(after.org, &transition.to);
+        for call in calls {
+            let is_kept = new.permits(call.after.as_ref());
+            fates.add(call, old.permits(call.before.as_ref()) && !is_kept, is_kept);
+        }
+    }
+    fates
+}
+
+/// The stores that are examined one by one: the named ones, and those with break-glass.
+fn single_stores<'a>(
+    old: &'a OrgState,
+    new: &'a OrgState,
+    named: &'a BTreeSet<StoreCode>,
+) -> BTreeSet<&'a StoreCode> {
+    named.iter().chain(old.overrides.keys()).chain(new.overrides.keys()).collect()
+}
+
+/// Adds the transitions of one store and its tills.
 fn add_store(
     transitions: &mut Transitions<'_>,
     before: &Side<'_>,
@@ -95,6 +167,29 @@ fn add_store(
     code: &StoreCode,
     is_named: bool,
 ) {
+    for (till, transition) in transitions_of(before, after, code) {
+        // For the present, a store that is not named is counted with its class.
+        if !transition.later && !is_named {
+            continue;
+        }
+
+        let population = transitions.entry(transition).or_default();
+        match till {
+            Some(_) => population.tills += 1,
+            None => population.stores += 1,
+        }
+        population.examples.insert(code.clone());
+    }
+}
+
+/// Returns the transitions of each till of a store, and with `None` those of the store itself, which
+/// can send requests too. Break-glass ends by itself, so the allocations after its end are compared
+/// as well.
+fn transitions_of<'a>(
+    before: &Side<'a>,
+    after: &Side<'a>,
+    code: &StoreCode,
+) -> Vec<(Option<&'a TillCode>, Transition)> {
     let old = before.org;
     let new = after.org;
 
@@ -104,28 +199,18 @@ fn add_store(
     let tills: BTreeSet<&TillCode> =
         old.tills_of(code).chain(new.tills_of(code)).map(|till| &till.code).collect();
 
-    // `None` is the store itself, which can send requests too.
+    let mut transitions = Vec::new();
     for till in tills.into_iter().map(Some).chain([None]) {
         let mut seen = BTreeSet::new();
         for &moment in &moments {
             let from = allocation_at(old, code, till, moment);
             let to = allocation_at(new, code, till, moment);
-            let later = moment != PRESENT;
-
-            // For the present, a store that is not named is counted with its class.
-            let is_new = seen.insert((from.clone(), to.clone()));
-            if !is_new || (!later && !is_named) {
-                continue;
+            if seen.insert((from.clone(), to.clone())) {
+                transitions.push((till, Transition { later: moment != PRESENT, from, to }));
             }
-
-            let population = transitions.entry(Transition { later, from, to }).or_default();
-            match till {
-                Some(_) => population.tills += 1,
-                None => population.stores += 1,
-            }
-            population.examples.insert(code.clone());
         }
     }
+    transitions
 }
 
 /// Adds the transitions of a class: one for its open stores, and one for its closed stores, which
@@ -197,7 +282,7 @@ fn row(
         return None;
     }
 
-    let (gained, lost) = changed_endpoints(calls, &old, &new);
+    let (gained, lost) = changed_calls(calls, &old, &new);
     if gained.is_empty() && lost.is_empty() {
         return None;
     }
@@ -210,10 +295,12 @@ fn row(
     }
 
     // What a group permits while it observes doesn't depend on its cells.
-    let (cells_gained, cells_lost) =
+    let (cells_gained, cells_lost): (Cells, Cells) =
         if old.observes || new.observes { Default::default() } else { changed_cells(&old, &new) };
 
     Some(ImpactRow {
+        parts_gained: parts(after.org, gained.iter().map(|it| (it.id, it.after)), &cells_gained),
+        parts_lost: parts(before.org, lost.iter().map(|it| (it.id, it.before)), &cells_lost),
         from: old.name(),
         to: new.name(),
         stores: population.stores,
@@ -223,8 +310,8 @@ fn row(
         cells_lost,
         endpoints_gained: gained.len() as u64,
         endpoints_lost: lost.len() as u64,
-        gained_examples: omitted.examples(&gained),
-        lost_examples: omitted.examples(&lost),
+        gained_examples: omitted.examples(gained.iter().map(|call| call.id)),
+        lost_examples: omitted.examples(lost.iter().map(|call| call.id)),
         later: transition.later,
         org: after.code.cloned(),
     })
@@ -237,22 +324,54 @@ fn shares_catalogue(before: &Side<'_>, after: &Side<'_>) -> bool {
         && before.org.resources.ptr_eq(&after.org.resources)
 }
 
-/// Returns the endpoints that are gained, and those that are lost.
-fn changed_endpoints(
-    calls: &[Call<'_>],
+/// Returns the calls that are gained, and those that are lost.
+fn changed_calls<'c, 'a>(
+    calls: &'c [Call<'a>],
     old: &Access<'_>,
     new: &Access<'_>,
-) -> (Vec<EndpointId>, Vec<EndpointId>) {
+) -> (Vec<&'c Call<'a>>, Vec<&'c Call<'a>>) {
     let mut gained = Vec::new();
     let mut lost = Vec::new();
     for call in calls {
         match (old.permits(call.before.as_ref()), new.permits(call.after.as_ref())) {
-            (false, true) => gained.push(call.id.clone()),
-            (true, false) => lost.push(call.id.clone()),
+            (false, true) => gained.push(call),
+            (true, false) => lost.push(call),
             (true, true) | (false, false) => {}
         }
     }
     (gained, lost)
+}
+
+/// Groups the gained or lost endpoints by resource, without those that `cells` account for. Each
+/// comes with the ID under which it is reported.
+fn parts<'a>(
+    org: &OrgState,
+    endpoints: impl Iterator<Item = (&'a EndpointId, Option<MatchedEndpoint<'a>>)>,
+    cells: &Cells,
+) -> Vec<ResourcePart> {
+    let whole =
+        BTreeMap::from_iter(cells.iter().map(|(id, class, levels)| ((id, *class), *levels)));
+
+    let mut by_resource: BTreeMap<_, Vec<&EndpointId>> = BTreeMap::new();
+    for (id, called) in endpoints {
+        let mapped = called.and_then(|called| called.mapped(org));
+        let is_in_cell = mapped.is_some_and(|(endpoint, resource)| {
+            whole
+                .get(&(resource, endpoint.class))
+                .is_some_and(|it| it.intersects(endpoint.needed()))
+        });
+        if !is_in_cell {
+            let resource = mapped.map(|(endpoint, resource)| (resource.clone(), endpoint.class));
+            by_resource.entry(resource).or_default().push(id);
+        }
+    }
+
+    let mut parts = Vec::new();
+    for (resource, ids) in by_resource {
+        let examples = ids.iter().take(EXAMPLES_MAX).copied().cloned().collect();
+        parts.push(ResourcePart { resource, endpoints: ids.len() as u64, examples });
+    }
+    parts
 }
 
 /// Returns either the open or the closed stores of a class.
@@ -293,7 +412,7 @@ impl<'a> Access<'a> {
 
     fn name(&self) -> Option<Arc<str>> {
         let name = self.group?.name.as_str();
-        Some(if self.observes { format!("{name} (observing)").into() } else { name.into() })
+        Some(if self.observes { format!("{name}{OPEN_SUFFIX}").into() } else { name.into() })
     }
 
     fn is_same(&self, other: &Self) -> bool {

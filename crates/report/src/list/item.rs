@@ -11,6 +11,8 @@ use bailiwick_model::place::Place;
 pub use bailiwick_model::report::list::Item;
 use bailiwick_model::state::OrgState;
 
+use crate::trials;
+
 pub(super) fn org_item(visibility: &Visibility<'_>, o: &OrgState) -> Item {
     let (stores, tills) = match visibility.store_sets() {
         None => (o.stores.len(), o.tills.len()),
@@ -53,10 +55,12 @@ pub(super) fn concept_item(
 
 pub(super) fn store_item(visibility: &Visibility<'_>, org: &OrgState, store: &Arc<Store>) -> Item {
     let effective = org.effective_group(store);
+    let trial = org.trial_of(store).and_then(|id| org.groups.get(id));
     Item::Store {
         store: store.clone(),
         group: effective.map(|(g, _)| (g.id.clone(), g.name.as_str().into())),
         via: effective.map(|(_, via)| via),
+        trial: trial.map(|group| (group.id.clone(), group.name.as_str().into())),
         tills: org.tills_of(&store.code).count() as u64,
         over: org.overrides.get(&store.code).cloned(),
         closed_by: visibility.closed_by(org, store),
@@ -86,25 +90,13 @@ pub(super) fn resource_item(org: &OrgState, resource: &Arc<Resource>) -> Item {
 
 pub(super) fn group_item(visibility: &Visibility<'_>, org: &OrgState, group: &Arc<Group>) -> Item {
     let default = org.org.default_group.as_ref() == Some(&group.id);
-    let inherits = |code: &StoreCode| {
-        visibility.sees_store(code)
-            && org.stores.get(code).is_some_and(|store| store.group.is_none())
-    };
-    let inherited = match visibility.store_sets().filter(|_| default) {
-        Some(sets) => sets
-            .iter()
-            .flatten()
-            .collect::<BTreeSet<_>>()
-            .into_iter()
-            .filter(|code| inherits(code))
-            .count() as u64,
-        None => org.stores_inherited(&group.id),
-    };
+    let inherited = if default { trials::inheriting(visibility, org) } else { 0 };
     Item::Group {
         group: group.clone(),
         explicit: visibility.stores(org.allocated.get(&group.id)),
         inherited,
         default,
+        trial: trials::of_group(visibility, org, &group.id),
     }
 }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use bailiwick_decide::authority::visibility::{Viewer, Visibility};
 use bailiwick_model::codec::IdKind;
 use bailiwick_model::credential::Principal;
-use bailiwick_model::ids::{ObjectId, OrgCode, Tick};
+use bailiwick_model::ids::{GroupId, ObjectId, OrgCode, Tick};
 use bailiwick_model::local_limits::written_changes;
 use bailiwick_model::memberships::PlacedMemberships;
 use bailiwick_model::mutation::EntryKind;
@@ -223,25 +223,43 @@ fn org_phrase(old: &Org, new: &Org, names: &Names<'_>) -> Option<Phrase> {
     if old.name != new.name {
         return Some(Phrase("renamed".to_owned(), format!(" to {}", new.name)));
     }
-    if old.default_group == new.default_group {
-        return None;
+    if (&old.default_group, old.default_observe) == (&new.default_group, new.default_observe) {
+        let trials = [&old.default_trial, &new.default_trial].map(Option::as_ref);
+        return trial_phrase(trials, "as the default of", names);
     }
-    Some(Phrase::verb(&match &new.default_group {
-        Some(group) => format!("made {} the default group of", names.access_group(group.as_str())),
-        None => "cleared the default group of".to_owned(),
-    }))
+
+    let Some(group) = &new.default_group else {
+        return Some(Phrase::verb("cleared the default group of"));
+    };
+    let group = names.access_group(group.as_str());
+    Some(Phrase(format!("made {group} the default group of"), left_open(new.default_observe)))
 }
 
 fn store_phrase(old: &Store, new: &Store, names: &Names<'_>) -> Option<Phrase> {
-    if old.group == new.group {
-        return None;
+    if (&old.group, old.observe) == (&new.group, new.observe) {
+        return trial_phrase([old.trial.as_ref(), new.trial.as_ref()], "at", names);
     }
-    Some(match &new.group {
-        Some(group) => {
-            Phrase::verb(&format!("allocated {} to", names.access_group(group.as_str())))
-        }
-        None => Phrase("reset".to_owned(), " to the default group".to_owned()),
-    })
+
+    let Some(group) = &new.group else {
+        return Some(Phrase("reset".to_owned(), " to the default group".to_owned()));
+    };
+    let group = names.access_group(group.as_str());
+    Some(Phrase(format!("allocated {group} to"), left_open(new.observe)))
+}
+
+fn left_open(observe: bool) -> String {
+    if observe { ", open to every call" } else { "" }.to_owned()
+}
+
+/// Returns `None` unless the trial changes. `place` leads to the name of the object.
+fn trial_phrase(trials: [Option<&GroupId>; 2], place: &str, names: &Names<'_>) -> Option<Phrase> {
+    let name = |group: &GroupId| names.access_group(group.as_str());
+    let verb = match trials {
+        [old, Some(new)] if old != Some(new) => format!("put {} on trial", name(new)),
+        [Some(old), None] => format!("dropped the trial of {}", name(old)),
+        _unchanged => return None,
+    };
+    Some(Phrase::verb(&format!("{verb} {place}")))
 }
 
 fn user_phrase(old: &User, new: &User, at: Tick, names: &Names<'_>) -> Option<Phrase> {

@@ -13,8 +13,32 @@ use bailiwick_model::place::Place;
 use super::{COPY_VERSION, Part, Selection};
 
 impl Selection {
-    /// The part that is sent.
+    /// The part that every follower can decode. It has all that decides access.
     pub fn redact(&self) -> Part {
+        let mut part = self.redact_with_trials();
+        for object in &mut part.objects {
+            match object {
+                Object::Org(it) => Arc::make_mut(it).default_trial = None,
+                Object::Store(it) => Arc::make_mut(it).trial = None,
+                _other => {}
+            }
+        }
+
+        debug_assert_eq!(part.objects.iter().find(|it| it.min_version() > COPY_VERSION), None);
+        part
+    }
+
+    /// Whether [`Self::redact_with_trials`] gives another part than [`Self::redact`].
+    pub fn has_trials(&self) -> bool {
+        self.0.objects.iter().any(|object| match object {
+            Object::Org(it) => it.default_trial.is_some(),
+            Object::Store(it) => it.trial.is_some(),
+            _other => false,
+        })
+    }
+
+    /// The part for followers that support [`super::TRIALS_VERSION`].
+    pub fn redact_with_trials(&self) -> Part {
         let Part { objects, extent } = &self.0;
         let places = objects.iter().filter_map(|object| match object {
             Object::Zone(it) => Some(Place::Zone(it.code.clone())),
@@ -28,7 +52,6 @@ impl Selection {
             unnamed: "unnamed".parse().expect("this is a valid name"),
         };
         let objects = Vec::from_iter(objects.iter().cloned().filter_map(|it| redactor.object(it)));
-        debug_assert_eq!(objects.iter().find(|it| it.min_version() > COPY_VERSION), None);
         Part { objects, extent: extent.clone() }
     }
 }

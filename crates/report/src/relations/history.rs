@@ -112,6 +112,7 @@ impl<'a> ObjectHistory<'a> {
         // went.
         let alternative = before
             .symmetric_difference(&after)
+            .filter(|it| !it.terms.is_trial)
             .map(|it| &it.target)
             .find(|other| **other != self.object && other.kind() == self.object.kind());
         self.describe_all(row, &holder, found, alternative)

@@ -130,11 +130,17 @@ fn of_place(holder: &Holder, difference: &Difference<'_>) -> String {
 }
 
 fn of_allocation(holder: &Holder, difference: &Difference<'_>) -> String {
-    let mode = if difference.terms.is_inactive { " in observe mode" } else { "" };
+    let mode = if difference.terms.is_inactive { " (not enforced)" } else { "" };
     let instead = difference.alternative.map(|it| format!(" instead of {it}")).unwrap_or_default();
     match (difference.action, &holder.id, difference.alternative) {
+        (Action::Changed(old), ..) if old.is_trial => format!("enforced the trial{instead}"),
+        (Action::Changed(_), ..) if difference.terms.is_trial => {
+            "returned the group to its trial".to_owned()
+        }
+        (Action::Added, ..) if difference.terms.is_trial => "put the group on trial".to_owned(),
+        _ if difference.terms.is_trial => "ended the trial of the group".to_owned(),
         (Action::Changed(_), ..) if difference.terms.is_inactive => {
-            "switched the group to observe mode".to_owned()
+            "stopped enforcing the group".to_owned()
         }
         (Action::Changed(_), ..) => "started to enforce the group".to_owned(),
         (Action::Added, ObjectId::Org(_), _) => format!("made it the default{mode}{instead}"),

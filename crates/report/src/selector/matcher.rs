@@ -11,7 +11,9 @@ use bailiwick_model::name::{abbreviate, fold, search_form};
 use bailiwick_model::object::{Store, Till};
 use bailiwick_model::report::list::GroupFilter;
 use bailiwick_model::selector::pattern::Pattern;
-use bailiwick_model::selector::{Condition, FIELD_KEYS, Field, Selector, SelectorError};
+use bailiwick_model::selector::{
+    Condition, FIELD_KEYS, Field, Selector, SelectorError, TrialFilter,
+};
 use bailiwick_model::state::{OrgState, State};
 
 /// The stores that the viewer sees and the selector matches, in order. The result is empty if the
@@ -47,6 +49,7 @@ enum Test<'a> {
     Concepts(BTreeSet<String>),
     Status(&'a [bool]),
     Groups(Vec<GroupFilter>),
+    Trials(Vec<TrialFilter>),
 }
 
 impl<'a> Matcher<'a> {
@@ -108,6 +111,11 @@ impl<'a> Matcher<'a> {
                 GroupFilter::Inheriting => store.group.is_none(),
                 GroupFilter::Effective(id) => self.group_of(store) == Some(id),
             }),
+            Test::Trials(all) => all.iter().any(|filter| match filter {
+                TrialFilter::Any => self.org.trial_of(store).is_some(),
+                TrialFilter::Group(id) => self.org.trial_of(store) == Some(id),
+                TrialFilter::Open => self.org.observes(store),
+            }),
         }
     }
 
@@ -123,6 +131,9 @@ impl<'a> Matcher<'a> {
             Condition::Status(all) => Test::Status(all),
             Condition::Group(all) => {
                 Test::Groups(all.iter().map(|it| self.group(it)).collect::<Result<_, _>>()?)
+            }
+            Condition::Trial(all) => {
+                Test::Trials(all.iter().map(|it| self.trial(it)).collect::<Result<_, _>>()?)
             }
             // A viewer can see a store without seeing its zone or its concept.
             Condition::Field(Field::Zone, patterns) => {
@@ -200,27 +211,37 @@ impl<'a> Matcher<'a> {
         ))
     }
 
-    /// Replaces a group's name with its ID.
     fn group(&self, filter: &GroupFilter) -> Result<GroupFilter, String> {
-        let find = |named: &GroupId| {
-            let is_used = |store: &Store| self.group_of(store) == Some(named);
-            let groups = &self.org.groups;
-            if groups.contains_key(named) || visible_stores(self.visibility, self.org).any(is_used)
-            {
-                return Ok(named.clone());
-            }
-            let name = fold(named.as_str());
-            let found = groups.values().find(|group| fold(group.name.as_str()) == name);
-            let known = groups.keys().map(|id| id.as_str());
-            found
-                .map(|group| group.id.clone())
-                .ok_or_else(|| not_found("access group", named.as_str(), known))
-        };
         match filter {
-            GroupFilter::Effective(named) => find(named).map(GroupFilter::Effective),
-            GroupFilter::Explicit(named) => find(named).map(GroupFilter::Explicit),
+            GroupFilter::Effective(named) => self.group_id(named).map(GroupFilter::Effective),
+            GroupFilter::Explicit(named) => self.group_id(named).map(GroupFilter::Explicit),
             GroupFilter::Inheriting => Ok(GroupFilter::Inheriting),
         }
+    }
+
+    fn trial(&self, filter: &TrialFilter) -> Result<TrialFilter, String> {
+        match filter {
+            TrialFilter::Group(named) => self.group_id(named).map(TrialFilter::Group),
+            TrialFilter::Any | TrialFilter::Open => Ok(filter.clone()),
+        }
+    }
+
+    /// Replaces a group's name with its ID.
+    fn group_id(&self, named: &GroupId) -> Result<GroupId, String> {
+        let is_used = |store: &Store| {
+            self.group_of(store) == Some(named) || self.org.trial_of(store) == Some(named)
+        };
+        let groups = &self.org.groups;
+        if groups.contains_key(named) || visible_stores(self.visibility, self.org).any(is_used) {
+            return Ok(named.clone());
+        }
+
+        let name = fold(named.as_str());
+        let found = groups.values().find(|group| fold(group.name.as_str()) == name);
+        let known = groups.keys().map(|id| id.as_str());
+        found
+            .map(|group| group.id.clone())
+            .ok_or_else(|| not_found("access group", named.as_str(), known))
     }
 }
 

@@ -299,12 +299,12 @@ fn cells(group: &Group) -> impl Iterator<Item = Used> + '_ {
     })
 }
 
-fn scopes_of(state: &State, org: &OrgState, control: &ControlId) -> Vec<Used> {
+pub(super) fn scopes_of(state: &State, org: &OrgState, control: &ControlId) -> Vec<Used> {
     let listed = scopes::of_control(&state.platform, org, control).unwrap_or_default();
     listed.iter().map(|scope| Used::Scope(control.clone(), scopes::canonical(org, scope))).collect()
 }
 
-fn permissions_of(state: &State, org: &OrgState, set: &SetId) -> Vec<Used> {
+pub(super) fn permissions_of(state: &State, org: &OrgState, set: &SetId) -> Vec<Used> {
     let grants = match org.sets.get(set) {
         Some(own) => own.grants.as_slice(),
         None => state.platform.set(set.as_str()).map_or(&[][..], |standard| &standard.grants),
@@ -315,7 +315,7 @@ fn permissions_of(state: &State, org: &OrgState, set: &SetId) -> Vec<Used> {
     each.map(|permission| Used::Permission(set.clone(), permission)).collect()
 }
 
-fn rights_of(state: &State, org: &OrgState, role: &RoleId) -> Vec<Used> {
+pub(super) fn rights_of(state: &State, org: &OrgState, role: &RoleId) -> Vec<Used> {
     let rights = match org.roles.get(role) {
         Some(own) => own.rights.as_slice(),
         None => state.platform.role(role.as_str()).map_or(&[][..], |predefined| &predefined.rights),

@@ -1,14 +1,11 @@
-//! Lint and a suggested group (AG-33, AG-40).
+//! Lint (AG-40).
 
 use bailiwick_fixtures::world::*;
 use bailiwick_model::access::{Class, Level, Narrow};
 use bailiwick_model::command::PutMode;
 use bailiwick_model::ids::ObjectId;
 use bailiwick_model::object::Object;
-use bailiwick_model::request::Reason;
 use bailiwick_report::lint::{CatalogueRow, org, repeats_in, rows};
-use bailiwick_report::suggest::suggest;
-use proptest::prelude::*;
 
 fn row(line: u64, method: &str, path: &str, resource: &str) -> CatalogueRow {
     let resource = (!resource.is_empty()).then(|| resource.to_owned());
@@ -248,66 +245,6 @@ fn ag_10_lint_summarises_grants_on_unknown_resources_in_one_finding() {
             && found.text.ends_with("`Gone 29` and 5 more"),
         "{found:?}"
     );
-}
-
-#[test]
-fn ag_33_suggest_derives_the_smallest_group_from_a_log() {
-    let mut world = World::acme();
-    world.ok(endpoint_of_level("POST", "/v2/customers/search", "Customer", Level::Read));
-    let calls = [
-        ("GET", "/v2/points/7"),
-        ("post", "/v2/customers/search"),
-        ("GET", "/nowhere"),
-        ("GET", "/v2//x"),
-        ("GET", "/v2/stores/config"),
-    ];
-    let found = suggest(world.acme_state(), calls.into_iter(), false);
-    let cells: Vec<String> =
-        found.grants.iter().map(|g| format!("{} {} {}", g.resource, g.class, g.levels)).collect();
-    assert_eq!(
-        cells,
-        ["Customer Data Read", "Points Data Read", "Store Config Read"],
-        "a POST that searches needs no more than Read"
-    );
-    assert_eq!(
-        found.left,
-        [None, None, Some(Reason::EndpointUnknown), Some(Reason::PathMalformed), None]
-    );
-    let narrow = suggest(world.acme_state(), calls.into_iter(), true);
-    assert_eq!(narrow.grants[0].narrow, Some(Narrow::Only(vec![id("POST /v2/customers/search")])));
-    assert_eq!(narrow.grants[1].narrow, None, "all that Read opens was called");
-}
-
-proptest! {
-    /// A suggested group permits every call that it claims to. Without any one of its levels, at
-    /// least one call is denied.
-    #[test]
-    fn ag_33_a_suggested_group_is_sufficient_and_minimal(picked in proptest::collection::vec(0usize..10, 1..12), narrow: bool) {
-        let mut world = World::acme();
-        world.ok(endpoint_of_level("POST", "/v2/customers/search", "Customer", Level::Read));
-        let all = [
-            ("GET", "/v2/customers"), ("POST", "/v2/customers"), ("GET", "/v2/points/1"), ("POST", "/v2/points"), ("GET", "/v2/stores"),
-            ("GET", "/v2/stores/config"), ("PUT", "/v2/stores/config"), ("GET", "/v2/webhooks"), ("DELETE", "/v2/webhooks/9"), ("POST", "/v2/customers/search"),
-        ];
-        let calls: Vec<(&str, &str)> = picked.iter().map(|at| all[*at]).collect();
-        let found = suggest(world.acme_state(), calls.iter().copied(), narrow);
-        let fails = |grants: &[bailiwick_model::access::Grant]| {
-            let mut world = world.clone();
-            let group = bailiwick_model::command::Command::CreateGroup { org: id("acme"), name: id("Derived"), description: "".into(), grants: grants.to_vec() };
-            world.ok(group);
-            world.ok(allocate(&["north-1"], Some("Derived")));
-            calls.iter().filter(|(method, path)| world.check(&format!("till:north-1/t1 {method} {path}")) != Reason::PermitGroup).count()
-        };
-        prop_assert_eq!(fails(&found.grants), 0);
-        for at in 0..found.grants.len() {
-            for less in found.grants[at].levels.iter() {
-                let mut grants = found.grants.clone();
-                grants[at].levels -= less;
-                grants.retain(|g| !g.levels.is_empty());
-                prop_assert!(fails(&grants) > 0, "{:?} without {:?}", found.grants[at], less);
-            }
-        }
-    }
 }
 
 #[test]

@@ -15,3 +15,4 @@ mod reviews;
 mod risk;
 mod rule_descriptions;
 mod selectors;
+mod suggest;

@@ -7,6 +7,7 @@ use bailiwick_model::command::Command;
 use bailiwick_model::ids::{ObjectId, RequestId, Revision};
 use bailiwick_model::object::Delta;
 use bailiwick_model::report::impact::Impact;
+use bailiwick_model::report::impact::usage::LossUsage;
 use bailiwick_model::report::risk::Risk;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
@@ -135,6 +136,10 @@ pub struct PreviewReply {
     /// older than this field: do not take that for harmless.
     #[serde(default)]
     pub risk: Option<Risk>,
+    /// Whether the losses are in use. It is absent if nobody loses access, or if the node is older
+    /// than this field. The digest does not cover it.
+    #[serde(default)]
+    pub usage: Option<Box<LossUsage>>,
 }
 
 /// An invalid row in a command that imports rows.

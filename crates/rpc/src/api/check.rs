@@ -108,7 +108,7 @@ pub struct CheckReply {
     pub revision: Revision,
     /// An upper bound for the staleness of the node's state, in milliseconds.
     pub staleness_ms: u64,
-    /// If only observe mode permits the request, the reason for which it would be denied.
+    /// For a permit, why the group on trial or that of an open store would deny the request.
     #[serde(default)]
     pub would_deny: Option<String>,
 }
@@ -157,7 +157,7 @@ pub struct CheckManyReply {
     pub revision: Revision,
     /// An upper bound for the staleness of the node's state, in milliseconds.
     pub staleness_ms: u64,
-    /// For each check that only observe mode permits: its index, and the reason for which it would
+    /// For each permit that is marked `would_deny`: its index, and the reason for which it would
     /// be denied.
     #[serde(default)]
     pub would_deny: Vec<(u64, String)>,

@@ -1,6 +1,7 @@
 //! The messages of the reads `revision_at` and `decision_history`.
 
 use bailiwick_model::ids::{OrgCode, Revision, Tick};
+use bailiwick_model::report::overview::ChangeSummary;
 use serde::{Deserialize, Serialize};
 
 use super::{At, AuditEntry, CheckContext, CheckReply};
@@ -61,4 +62,21 @@ pub struct DecisionHistoryReply {
     pub is_time_limit: bool,
     /// Whether the search stopped early, because there are too many changes or they were compacted.
     pub is_truncated: bool,
+    /// The change that led to the decision at `since`. `None` if the node is of release 0.1.4.
+    pub origin: Option<DecisionOrigin>,
+}
+
+/// A past decision, and the last change before it that altered its outcome.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct DecisionOrigin {
+    /// The past decision.
+    pub decision: CheckReply,
+    /// The revision of the change. `None` if it is older than the history that was searched.
+    pub changed_at: Option<Revision>,
+    /// The change, as far as the caller sees it. Of a change to several stores or users, it
+    /// describes only the part about the subject and the place of the request.
+    pub change: Option<ChangeSummary>,
+    /// Whether that revision applied time limits.
+    pub is_time_limit: bool,
 }

@@ -1,13 +1,10 @@
 //! The messages of the read `overview`.
 
-use std::cmp::Reverse;
-use std::collections::BTreeMap;
-
 use bailiwick_model::ids::{OrgCode, Revision};
-use bailiwick_model::report::overview::{ChangeSummary, LISTED, Overview};
+use bailiwick_model::report::overview::{ChangeSummary, Overview};
 use serde::{Deserialize, Serialize};
 
-use super::{At, Denial};
+use super::At;
 
 /// A request for the read `overview`.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
@@ -40,7 +37,7 @@ pub struct OverviewReply {
     pub summary: Option<Overview>,
     /// The latest changes that the caller may see, the newest first.
     pub changes: Vec<ChangeSummary>,
-    /// The subjects that were denied most often, among those that the caller may see.
+    /// The subjects that were denied most often in the last day, among those that the caller may see.
     pub most_denied: Vec<DeniedSubject>,
     pub traffic: Option<Traffic>,
     /// The nodes that did not report their denials or traffic.
@@ -54,24 +51,6 @@ pub struct DeniedSubject {
     pub subject: String,
     pub reason: String,
     pub count: u64,
-}
-
-impl DeniedSubject {
-    /// Adds up denials by subject and reason, and keeps the most frequent.
-    pub fn most_frequent(rows: &[Denial]) -> Vec<Self> {
-        let mut counts: BTreeMap<(&str, &str), u64> = BTreeMap::new();
-        for row in rows {
-            let count = counts.entry((&row.subject, &row.reason)).or_default();
-            *count = count.saturating_add(row.count);
-        }
-        let mut denied = Vec::new();
-        for ((subject, reason), count) in counts {
-            denied.push(Self { subject: subject.to_owned(), reason: reason.to_owned(), count });
-        }
-        denied.sort_by_key(|denied| Reverse(denied.count));
-        denied.truncate(LISTED);
-        denied
-    }
 }
 
 /// The numbers of checks in consecutive intervals that end about now, the oldest first.

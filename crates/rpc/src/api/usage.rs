@@ -1,7 +1,10 @@
-//! The messages that report when grants were last used.
+//! The messages that report when grants were last used, and endpoints last called.
 
-use bailiwick_model::ids::{OrgCode, Revision, Tick};
+use bailiwick_model::ids::{EndpointId, OrgCode, Revision, Tick};
+use bailiwick_model::report::calls::{Caller, CallerSelection, Coverage};
 use serde::{Deserialize, Serialize};
+
+use super::At;
 
 /// Maximum number of rows in one page of `audit usage`.
 // limits.md: requests
@@ -76,6 +79,69 @@ pub struct UsageReply {
     pub since: Tick,
     /// The revision at which the grants were read.
     pub revision: Revision,
+}
+
+/// Asks which endpoints some stores and applications have called.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct CallsRequest {
+    /// The organisation. Defaults to the caller's.
+    pub org: Option<OrgCode>,
+    /// Whose calls to report.
+    pub callers: CallerSelection,
+    /// The start of the period. Defaults to 30 days ago.
+    pub since: Option<Tick>,
+    /// The state from which the callers are selected.
+    pub at: At,
+}
+
+impl CallsRequest {
+    /// Creates the request.
+    pub fn new(
+        org: Option<OrgCode>,
+        callers: CallerSelection,
+        since: Option<Tick>,
+        at: At,
+    ) -> Self {
+        Self { org, callers, since, at }
+    }
+}
+
+/// The permitted calls that any node has recorded.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct CallsReply {
+    /// The endpoints that were called, sorted by ID.
+    pub rows: Vec<CalledEndpoint>,
+    /// The number of selected stores.
+    pub stores: u64,
+    /// The number of selected applications.
+    pub applications: u64,
+    /// What the records cover.
+    pub coverage: Coverage,
+    /// When the records were read.
+    pub now: Tick,
+    /// The revision at which the callers were selected.
+    pub revision: Revision,
+}
+
+/// An endpoint, and who called it.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct CalledEndpoint {
+    /// The endpoint, which may have been removed since.
+    pub endpoint: EndpointId,
+    /// Its method and its template with named parameters, or else its ID.
+    pub name: String,
+    /// The last call, to the minute.
+    pub last: Tick,
+    /// The number of stores that called it.
+    pub stores: u64,
+    /// The number of applications that called it.
+    pub applications: u64,
+    /// The first few of those.
+    pub examples: Vec<Caller>,
 }
 
 #[cfg(test)]

@@ -3,12 +3,15 @@
 //!
 //! The key `[0]` holds the observation window as two `u64`s: its start in milliseconds since 1970,
 //! and the number of dropped uses.
+//!
+//! The keys `[0, section, ..]` hold the rows of a [`Section`], whose owner defines the rest of the
+//! key and the value within its frame.
 
 use bailiwick_model::ids::Tick;
 
 use crate::codec::frame;
 use crate::fault::Fault;
-use crate::usage::{UsageMark, UsageWindow};
+use crate::usage::{Section, UsageMark, UsageWindow};
 
 const VERSION: u16 = 1;
 const PLACE: &str = "usage";
@@ -65,6 +68,29 @@ pub(crate) fn decode_window(value: &[u8]) -> Result<UsageWindow, Fault> {
         .and_then(|(since, rest)| Some((since, <[u8; 8]>::try_from(rest).ok()?)));
     let (since, missed) = halves.ok_or_else(|| invalid_length(payload, 16))?;
     Ok(UsageWindow { since: Tick(u64::from_be_bytes(*since)), missed: u64::from_be_bytes(missed) })
+}
+
+/// The first key of a section, which starts all of its keys, and the first key after it.
+pub(crate) fn section_range(section: Section) -> ([u8; 2], [u8; 2]) {
+    let tag = match section {
+        Section::Calls => 1,
+        Section::Denials => 2,
+    };
+    ([0, tag], [0, tag + 1])
+}
+
+pub(crate) fn section_key(section: Section, key: &[u8]) -> Vec<u8> {
+    [&section_range(section).0, key].concat()
+}
+
+pub(crate) fn section_value(value: &[u8]) -> Vec<u8> {
+    frame::wrap(VERSION, value)
+}
+
+/// Decodes a row of a section into its owner's key and value.
+pub(crate) fn decode_section(key: &[u8], value: &[u8]) -> Result<(Vec<u8>, Vec<u8>), Fault> {
+    let (_version, payload) = frame::unwrap(PLACE, VERSION, value)?;
+    Ok((key.get(2..).unwrap_or_default().to_vec(), payload.to_vec()))
 }
 
 fn invalid_length(payload: &[u8], expected: usize) -> Fault {

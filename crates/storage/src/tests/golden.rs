@@ -167,6 +167,28 @@ fn the_marks_of_a_sync() {
 }
 
 #[test]
+fn the_trials_of_a_store_and_of_the_default() {
+    for mut object in sample::objects() {
+        let trial = "kiosk".parse().ok();
+        let name = match &mut object {
+            Object::Org(org) => {
+                Arc::make_mut(org).default_trial = trial;
+                "object-org-v6-trial"
+            }
+            Object::Store(store) => {
+                Arc::make_mut(store).trial = trial;
+                "object-store-v6-trial"
+            }
+            _other => continue,
+        };
+
+        let value = golden(name, &keys::object::value(&object));
+        assert_eq!(object.min_version(), ClusterVersion::V6);
+        assert_eq!(keys::object::decode(&keys::object::key(&object.id()), &value), Ok(object));
+    }
+}
+
+#[test]
 fn the_place_of_a_gateway() {
     let object = sample::people::limited_gateway();
     let value = golden("object-credential-v6-place", &keys::object::value(&object));
@@ -352,6 +374,18 @@ fn marks_of_usage() {
         keys::usage::decode_window(&golden("usage-window-v1", &keys::usage::window(window))),
         Ok(window)
     );
+}
+
+#[test]
+fn rows_in_the_sections_of_usage() {
+    use crate::Section::{Calls, Denials};
+
+    let value = golden("usage-section-v1", &keys::usage::section_value(b"value"));
+    for (section, stored) in [(Calls, b"\0\x01key"), (Denials, b"\0\x02key")] {
+        assert_eq!(keys::usage::section_key(section, b"key"), stored);
+        let row = keys::usage::decode_section(stored, &value);
+        assert_eq!(row, Ok((b"key".to_vec(), b"value".to_vec())));
+    }
 }
 
 #[test]

@@ -1,12 +1,15 @@
-//! A state that comes about by commands alone, as on every node of a cluster.
+//! A state that comes about by commands, as on every node of a cluster. Only open stores are put
+//! there directly.
 
 use std::fmt::Debug;
 use std::str::FromStr;
+use std::sync::Arc;
 
 use bailiwick_policy::command::{Actor, Command, Envelope, NewKey};
+use bailiwick_policy::document::Document;
 use bailiwick_policy::execute::execute;
-use bailiwick_policy::ids::{RequestId, Tick};
-use bailiwick_policy::object::Secret;
+use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Tick};
+use bailiwick_policy::object::{Object, Secret};
 use bailiwick_policy::outcome::Outcome;
 use bailiwick_policy::platform::Platform;
 use bailiwick_policy::state::State;
@@ -29,6 +32,20 @@ pub struct Cluster {
 
 fn id<T: FromStr<Err: Debug>>(text: &str) -> Result<T, String> {
     text.parse().map_err(|why| format!("`{text}`: {why:?}"))
+}
+
+/// Removes `observe` from a document, because a file cannot set it. Returns where it was set.
+fn take_open(document: &mut Document, org: &OrgCode) -> Vec<ObjectId> {
+    let mut open = Vec::new();
+    if document.org.as_mut().is_some_and(|part| std::mem::take(&mut part.default_observe)) {
+        open.push(ObjectId::Org(org.clone()));
+    }
+    for (code, store) in &mut document.stores {
+        if std::mem::take(&mut store.observe) {
+            open.push(ObjectId::Store(org.clone(), code.clone()));
+        }
+    }
+    open
 }
 
 impl Cluster {
@@ -57,11 +74,17 @@ impl Cluster {
     pub fn from_scene(scene: &Scene, catalogue: &Platform) -> Result<Self, String> {
         let mut cluster = Self::new(catalogue)?;
         let org = cluster.state.orgs.get(ORG).ok_or("the org is not there")?;
-        let changes =
-            scene.document.changes(&cluster.state, org, true).map_err(|why| why.to_string())?;
+
+        let mut document = scene.document.clone();
+        let open = take_open(&mut document, &org.org.org);
+        let changes = document.changes(&cluster.state, org, true).map_err(|why| why.to_string())?;
         if !changes.is_empty() {
             cluster.run(Command::Apply { org: id(ORG)?, changes })?;
         }
+        for target in &open {
+            cluster.leave_open(target);
+        }
+
         for (number, (application, until)) in (0u8..).zip(&scene.keys) {
             let lasts_ms = until.map(|until| until.0.saturating_sub(cluster.now + 1));
             let key = NewKey {
@@ -78,6 +101,17 @@ impl Cluster {
         }
         cluster.end(scene, catalogue)?;
         Ok(cluster)
+    }
+
+    /// Stores a store or the default as open, as older releases did although it has a group.
+    pub fn leave_open(&mut self, target: &ObjectId) {
+        let Some(mut object) = self.state.get(target) else { return };
+        match &mut object {
+            Object::Org(org) => Arc::make_mut(org).default_observe = org.default_group.is_some(),
+            Object::Store(store) => Arc::make_mut(store).observe = store.group.is_some(),
+            _other => {}
+        }
+        self.state.put(&object);
     }
 
     /// What comes last in a scene: the catalogue drops something, and time moves on.

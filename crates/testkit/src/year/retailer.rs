@@ -81,10 +81,11 @@ pub fn commands(
     all.extend(places(stores, size, rng));
     all.extend(people(size, stores, rng));
     all.extend(applications(size, rng));
-    let given = stores
-        .iter()
-        .step_by(3)
-        .map(|(store, _)| AllocationRow { store: store.clone(), group: group(size, rng) });
+    let given = stores.iter().step_by(3).map(|(store, _)| AllocationRow {
+        store: store.clone(),
+        group: group(size, rng),
+        trial: Field::Keep,
+    });
     all.extend(batches(given, |rows| Command::PutAllocations { org: org(), rows }));
     all.push(Command::EditSettings {
         org: org(),

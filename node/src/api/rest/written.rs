@@ -7,7 +7,7 @@ use std::marker::PhantomData;
 use axum::http::header::{ETAG, LOCATION};
 use axum::http::{HeaderName, StatusCode};
 use axum::response::{IntoResponse, Response};
-use bailiwick_admin::results::change::{ChangeRecord, ImpactReport, RiskReport};
+use bailiwick_admin::results::change::{ChangeRecord, ImpactReport, LossUsageReport, RiskReport};
 use bailiwick_admin::results::time::Timestamp;
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::object::Object;
@@ -44,6 +44,8 @@ pub struct Preview {
     changes_total: u64,
     impact: ImpactReport,
     risk: Option<RiskReport>,
+    /// Whether the losses are in use. Null if nobody loses access.
+    usage: Option<LossUsageReport>,
     /// Send this as `expect` to apply exactly this change with exactly this impact.
     digest: String,
     warnings: Vec<String>,
@@ -242,6 +244,7 @@ fn preview_response(call: &Call, reply: PreviewReply) -> Response {
         changes_total: reply.changes_total,
         impact: (&reply.impact).into(),
         risk: reply.risk.as_ref().map(Into::into),
+        usage: reply.usage.as_deref().map(Into::into),
         digest: reply.digest,
         warnings: reply.warnings,
     };

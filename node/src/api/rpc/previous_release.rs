@@ -229,7 +229,7 @@ mod tests {
         let request = request.unwrap_or_else(|error| panic!("{method}: {error}"));
         let adapter = Adapter { service: fixture.service.clone(), caller: caller.clone() };
         let serving = Server(adapter).serve(tarpc::context::current(), request);
-        encode(&Box::pin(serving).await.unwrap()).unwrap()
+        encode(&Box::pin(serving).await.unwrap()).unwrap().into()
     }
 
     #[tokio::test]

@@ -14,7 +14,7 @@ use bailiwick_admin::import::{self, ImportError, ImportKind, Layout, Notes, Prev
 use bailiwick_admin::policy_file::{self, ApplyOptions, Caller, PolicyFileError};
 use bailiwick_admin::policy_tests::TestFileError;
 use bailiwick_admin::submit;
-use bailiwick_admin::suggest::{CallLog, read_log};
+use bailiwick_admin::suggest::{CallLog, LogFilter, LogReader};
 use bailiwick_admin::yaml::{Budget, DEPTH_MAX};
 use bailiwick_pdp::Error;
 use bailiwick_policy::command::Command;
@@ -299,17 +299,21 @@ impl Service {
         cx.urgent_query(|cx| run_on_org_view(cx, org, At::Linearizable, plan)).await?
     }
 
-    /// The distinct calls of a log, for [`Self::suggest`].
+    /// The distinct calls of a log, from which an access group can be suggested.
     pub async fn read_call_log(
         &self,
         caller: &CallerIdentity,
-        org: OrgCode,
+        filter: LogFilter,
         file: Bytes,
         layout: Layout,
     ) -> Result<CallLog, FileError> {
+        let org = filter.org.clone();
         let read = move |_: &OrgView| {
             check_lines(&file)?;
-            Ok(read_log(&file, &Layout { limits: TABLE_LIMITS, ..layout })?)
+
+            let mut reader = LogReader::new(filter);
+            reader.add(&file, &Layout { limits: TABLE_LIMITS, ..layout })?;
+            Ok(reader.finish().map_err(Error::BadRequest)?)
         };
         self.with_org_view(caller, org, At::Linearizable, read).await
     }

@@ -102,7 +102,7 @@ impl Service {
         poll: &Poll,
     ) -> Result<Offer, Error> {
         let (org, id) = follower_of(&cx)?;
-        let (mut offers, superseded) = self.0.followers.publisher.subscribe(&org, &id)?;
+        let (mut offers, superseded) = self.0.followers.publisher.subscribe(&org, &id, poll)?;
         self.0.pdp.admission().admit_connection(cx.tenant(), connection)?;
         let key = cx.viewer().credential.clone();
         // A follower has only one waiting poll, which therefore needs no memory quota.
@@ -255,6 +255,7 @@ async fn import(cx: Context, body: Vec<u8>) -> Result<(), Error> {
     let (org, id) = follower_of(&cx)?;
     let view = cx.latest();
     let code = org.clone();
+    let follower = id.clone();
     let report = cx.run_blocking(move || decode_report(&body, &view.state, &code, &id)).await?;
 
     if cx.latest().state.orgs.get(&org).is_none_or(|it| it.last_erasure() != report.last_erasure) {
@@ -262,7 +263,10 @@ async fn import(cx: Context, body: Vec<u8>) -> Result<(), Error> {
             "the report may name a user who has been erased".to_owned(),
         ));
     }
-    cx.service.pdp.deny_feed().import(org.as_str(), &report.denials);
+    cx.service.denials.import(org.clone(), report.denials, report.dropped_denials).await?;
+    if let Some(calls) = report.calls {
+        cx.service.calls.import(org.clone(), follower, calls).await?;
+    }
     cx.service.usage.import(org, report.marks).await
 }
 
@@ -306,6 +310,7 @@ fn follower_of(cx: &Context) -> Result<(OrgCode, CredentialId), Error> {
 mod tests {
     use std::sync::Arc;
 
+    use bailiwick_policy::command::{Command, PutMode, StoreRow};
     use bailiwick_policy::follower::{self, Follower};
     use bailiwick_policy::version::ClusterVersion;
     use tokio::sync::Semaphore;
@@ -349,6 +354,39 @@ mod tests {
             let alarms = alarms(&fixture.service.0);
             let has_alarm = alarms.iter().any(|it| it.message.contains("a follower is too old"));
             assert_eq!((has_alarm, contact.is_outdated), (is_outdated, is_outdated), "{version:?}");
+        }
+    }
+
+    #[tokio::test]
+    async fn only_a_follower_that_can_decode_trials_gets_them() {
+        let fixture = Fixture::new(QUOTAS).await;
+        let key = create_follower(&fixture).await;
+        let org: OrgCode = "acme".parse().unwrap();
+        let store = StoreRow { name: "Shop".parse().ok(), ..StoreRow::new("s0".parse().unwrap()) };
+        for command in [
+            Command::PutStores { org: org.clone(), mode: PutMode::Create, rows: vec![store] },
+            Command::SetDefault { org: org.clone(), group: Some("POS".into()), observe: true },
+            Command::Allocate {
+                org,
+                stores: vec!["s0".parse().unwrap()],
+                tills: Vec::new(),
+                group: Some("Instore".into()),
+                observe: true,
+            },
+        ] {
+            fixture.commit(command).await;
+        }
+        let _publisher = publish(&fixture.service);
+
+        // The follower is upgraded, and then rolled back.
+        for (version, trials) in [(5, 0), (6, 2), (5, 0)] {
+            let poll = Poll { version: Some(ClusterVersion(version)), ..Poll::default() };
+            let (offer, _) = send(&fixture.service, &key, &poll).await;
+
+            let Content::Copy { parts, .. } = offer.content else { panic!("no copy") };
+            let objects = parts.iter().flat_map(|part| part.unpack().unwrap().objects);
+            let newer = objects.filter(|object| object.min_version() > ClusterVersion::V5);
+            assert_eq!(newer.count(), trials, "version {version}");
         }
     }
 

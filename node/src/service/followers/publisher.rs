@@ -12,7 +12,7 @@ use bailiwick_pdp::freshness::Timestamp;
 use bailiwick_pdp::{Error, Pdp};
 use bailiwick_policy::follower::Follower;
 use bailiwick_policy::ids::{CredentialId, OrgCode, Revision, Tick};
-use bailiwick_policy::report::projection::{Changes, Projector, Selection};
+use bailiwick_policy::report::projection::{Changes, Part, Projector, Selection, TRIALS_VERSION};
 use bailiwick_policy::state::{OrgState, State};
 use bailiwick_rpc::api::At;
 use futures::StreamExt;
@@ -21,7 +21,7 @@ use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 use tokio_util::sync::CancellationToken;
 
-use crate::lease::{Packed, Position, Terms};
+use crate::lease::{Packed, Poll, Position, Terms};
 
 /// The minimum pause between two passes, which limits how often a follower gets a new copy.
 const PASS_INTERVAL: Duration = Duration::from_millis(100);
@@ -51,9 +51,17 @@ type Offers = watch::Sender<Option<Offer>>;
 struct Subscription {
     /// Notifies only if the content changes.
     offers: Offers,
+    decodes_trials: bool,
     polled: Instant,
     /// Ends the waiting poll.
     superseded: CancellationToken,
+}
+
+/// A follower, and the form of copy that it needs.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Recipient {
+    id: CredentialId,
+    decodes_trials: bool,
 }
 
 /// A follower's copy as of one revision.
@@ -80,12 +88,13 @@ struct Cache {
     selected: Option<(State, Instant)>,
     common: Option<CachedPart>,
     local: BTreeMap<CredentialId, CachedPart>,
-    contents: BTreeMap<CredentialId, Content>,
+    contents: BTreeMap<Recipient, Content>,
 }
 
 struct CachedPart {
     selection: Selection,
-    packed: Result<Packed, String>,
+    with_trials: Result<Packed, String>,
+    without_trials: Result<Packed, String>,
 }
 
 impl Publisher {
@@ -94,6 +103,7 @@ impl Publisher {
         &self,
         org: &OrgCode,
         id: &CredentialId,
+        poll: &Poll,
     ) -> Result<(watch::Receiver<Option<Offer>>, CancellationToken), Error> {
         let mut fleets = self.fleets.lock();
         let fleet = fleets.entry(org.clone()).or_insert_with(|| {
@@ -110,10 +120,15 @@ impl Publisher {
             )));
         }
 
+        // A follower that was upgraded or rolled back must not get an offer for its former release.
+        let decodes_trials = poll.version >= Some(TRIALS_VERSION);
+        let previous = previous.filter(|it| it.decodes_trials == decodes_trials);
+
         let offers = previous.map(|it| it.offers).unwrap_or_default();
         let superseded = CancellationToken::new();
         let result = (offers.subscribe(), superseded.clone());
-        fleet.insert(id.clone(), Subscription { offers, polled: Instant::now(), superseded });
+        let polled = Instant::now();
+        fleet.insert(id.clone(), Subscription { offers, decodes_trials, polled, superseded });
         Ok(result)
     }
 
@@ -143,7 +158,8 @@ impl Publisher {
             let position = Position::of(&read.view.state);
             let clock = read.view.state.clock;
             for (id, subscription) in subscribers {
-                let Some(content) = cache.contents.get(&id).cloned() else { continue };
+                let recipient = subscription.recipient(&id);
+                let Some(content) = cache.contents.get(&recipient).cloned() else { continue };
                 let offer = Offer { position, clock, read: (started, read.staleness), content };
                 subscription.publish(offer);
             }
@@ -173,20 +189,24 @@ async fn run_pass(
     cache: &mut Cache,
 ) -> Result<ReadView, Error> {
     let read = pdp.reader().read(&At::Local).await?;
-    let ids = Vec::from_iter(subscribers.keys().cloned());
+    let recipients = Vec::from_iter(subscribers.iter().map(|(id, it)| it.recipient(id)));
 
     let update = {
         let pdp = pdp.clone();
         let org = org.clone();
         let view = read.view.clone();
         let old = std::mem::take(cache);
-        move || old.update(&pdp, &view.state, &org, ids)
+        move || old.update(&pdp, &view.state, &org, recipients)
     };
     *cache = pdp.admission().pool().run_blocking(update).await?;
     Ok(read)
 }
 
 impl Subscription {
+    fn recipient(&self, id: &CredentialId) -> Recipient {
+        Recipient { id: id.clone(), decodes_trials: self.decodes_trials }
+    }
+
     /// Replaces the offer. A waiting poll is woken only by the first offer, or by new terms.
     fn publish(&self, offer: Offer) {
         let terms = offer.content.terms();
@@ -205,14 +225,13 @@ impl Subscription {
 
 impl Content {
     fn new(
-        common: &CachedPart,
-        local: &CachedPart,
+        parts: [Result<Packed, String>; 2],
         follower: &Follower,
         last_erasure: Revision,
     ) -> Self {
-        let parts = match (common.packed.clone(), local.packed.clone()) {
-            (Ok(common), Ok(local)) => [common, local],
-            (Err(error), _) | (_, Err(error)) => return Self::Failed(error),
+        let parts = match parts {
+            [Ok(common), Ok(local)] => [common, local],
+            [Err(error), _] | [_, Err(error)] => return Self::Failed(error),
         };
 
         let terms = Terms {
@@ -229,13 +248,19 @@ impl Content {
 }
 
 impl Cache {
-    fn update(mut self, pdp: &Pdp, state: &State, org: &OrgCode, ids: Vec<CredentialId>) -> Self {
+    fn update(
+        mut self,
+        pdp: &Pdp,
+        state: &State,
+        org: &OrgCode,
+        recipients: Vec<Recipient>,
+    ) -> Self {
         let Some(org) = state.orgs.get(org) else { return Self::default() };
 
         // Between full passes, only what has changed since the last pass is selected again.
         let previous = self.selected.take().filter(|(_, at)| at.elapsed() < FULL_PASS_INTERVAL);
         let old = previous.as_ref().and_then(|(old, _)| Some((old, old.orgs.get(&org.org.org)?)));
-        let has_same_followers = self.contents.keys().eq(&ids);
+        let has_same_followers = self.contents.keys().eq(&recipients);
         if has_same_followers && old.is_some_and(|old| is_unchanged(old, (state, org))) {
             return Self { selected: previous, ..self };
         }
@@ -254,9 +279,10 @@ impl Cache {
         let valid = BTreeMap::from_iter(state.followers(org));
         let last_erasure = org.last_erasure();
         let mut new = Self::default();
-        for id in ids {
+        for recipient in recipients {
+            let id = recipient.id.clone();
             let Some(follower) = valid.get(&id) else {
-                new.contents.insert(id, Content::Revoked);
+                new.contents.insert(recipient, Content::Revoked);
                 continue;
             };
             let local = match self.local.remove(&id) {
@@ -264,8 +290,8 @@ impl Cache {
                 stale => CachedPart::new(projector.local(follower), stale),
             };
 
-            let content = Content::new(&common, &local, follower, last_erasure);
-            new.contents.insert(id.clone(), content);
+            let parts = [&common, &local].map(|part| part.packed_for(&recipient));
+            new.contents.insert(recipient, Content::new(parts, follower, last_erasure));
             new.local.insert(id, local);
         }
 
@@ -290,7 +316,21 @@ impl CachedPart {
             return Self { selection, ..old };
         }
 
-        let packed = Packed::new(&selection.redact()).map_err(|error| error.to_string());
-        Self { selection, packed }
+        let pack = |part: Part| Packed::new(&part).map_err(|error| error.to_string());
+        let without_trials = pack(selection.redact());
+        let with_trials = if selection.has_trials() {
+            pack(selection.redact_with_trials())
+        } else {
+            without_trials.clone()
+        };
+        Self { selection, with_trials, without_trials }
+    }
+
+    fn packed_for(&self, recipient: &Recipient) -> Result<Packed, String> {
+        if recipient.decodes_trials {
+            self.with_trials.clone()
+        } else {
+            self.without_trials.clone()
+        }
     }
 }

@@ -222,6 +222,7 @@ mod tests {
                 default_group: None,
                 meta: Meta::default(),
                 default_observe: false,
+                default_trial: None,
             };
             let (user_type, active) = (UserType::Owner, revision == Revision(1));
             let ann = User {

@@ -1,4 +1,4 @@
-//! Rules in evaluations, searches, list filters and the deny feed.
+//! Rules in evaluations, searches, list filters and recorded denials.
 
 use super::*;
 

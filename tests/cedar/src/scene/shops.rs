@@ -114,17 +114,23 @@ pub(super) fn stores(making: &mut Making) -> Result<(), String> {
         if making.chance.one_in(3) {
             continue;
         }
-        let (group, observe) = (group(making), making.chance.one_in(6));
-        let (stores, tills) = (vec![id(code)], Vec::new());
-        making.cluster.run(Command::Allocate {
-            org: id(ORG),
-            stores,
-            tills,
-            group: Some(group),
-            observe,
-        })?;
+        let group = group(making);
+        making.cluster.run(allocation(code, group, false))?;
+        if making.chance.one_in(6) {
+            making.cluster.leave_open(&ObjectId::Store(id(ORG), id(code)));
+        }
+    }
+
+    // The translation ignores trials, because they decide nothing.
+    for (code, group) in STORES.into_iter().zip(["Admin", "Kiosk"]) {
+        making.cluster.run(allocation(code, group.into(), true))?;
     }
     default(making, false)
+}
+
+fn allocation(store: &str, group: GroupRef, observe: bool) -> Command {
+    let stores = vec![id(store)];
+    Command::Allocate { org: id(ORG), stores, tills: Vec::new(), group: Some(group), observe }
 }
 
 fn group(making: &mut Making) -> GroupRef {
@@ -145,8 +151,12 @@ fn group(making: &mut Making) -> GroupRef {
 /// A default; in the end there may be none.
 fn default(making: &mut Making, needed: bool) -> Result<(), String> {
     let group = (needed || !making.chance.one_in(4)).then(|| group(making));
-    let observe = group.is_some() && making.chance.one_in(8);
-    making.cluster.run(Command::SetDefault { org: id(ORG), group, observe })
+    let is_open = group.is_some() && making.chance.one_in(8);
+    making.cluster.run(Command::SetDefault { org: id(ORG), group, observe: false })?;
+    if is_open {
+        making.cluster.leave_open(&ObjectId::Org(id(ORG)));
+    }
+    Ok(())
 }
 
 /// What is suspended in the end: some stores, tills, users and applications, now and then the org.

@@ -110,6 +110,7 @@ fn endpoints(source: &Source<'_>, world: &mut World) {
     }
 }
 
+/// A store lies in the group in force. Its trial is left out, because that decides nothing (AG-33).
 fn stores(source: &Source<'_>, world: &mut World) {
     let org = source.org();
     for (code, store) in &source.document.stores {

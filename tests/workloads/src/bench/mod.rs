@@ -1,6 +1,7 @@
 //! The benchmarks that run real nodes. Those of the engine alone are examples of its crates, so that
 //! they build without the node.
 
+mod calls;
 mod followers;
 mod hostile;
 mod http;
@@ -14,6 +15,7 @@ use clap::Subcommand;
 
 #[derive(Subcommand)]
 pub enum Benchmark {
+    Calls(calls::Options),
     Followers(followers::Options),
     Hostile(hostile::Options),
     Http(http::Options),
@@ -26,6 +28,7 @@ pub enum Benchmark {
 
 pub async fn run(benchmark: Benchmark) -> Result<(), String> {
     match benchmark {
+        Benchmark::Calls(options) => calls::run(options).await,
         Benchmark::Followers(options) => followers::run(options).await,
         Benchmark::Hostile(options) => hostile::run(options).await,
         Benchmark::Http(options) => http::run(options).await,

@@ -11,9 +11,9 @@ use bailiwick_policy::report::list::GroupFilter;
 
 use super::allocate::group_cells;
 use super::grants::{self, EDIT, NEW, NEW_LIKE, Sheet};
-use super::matrices;
 use super::prelude::*;
 use super::stores::TILLS;
+use super::{matrices, suggest, trials};
 use crate::cli::args::GroupVerb;
 use crate::console::built_ins;
 use crate::console::effect::Effects;
@@ -34,9 +34,12 @@ pub static SCREEN: Screen = Screen {
             open,
         )
         .when(has_record),
+        trials::ENFORCE_EVERYWHERE,
+        trials::DROP_EVERYWHERE,
         NEW,
         NEW_LIKE,
         EDIT,
+        suggest::OPEN,
         MAKE_DEFAULT,
         Binding::change(
             "suspend-or-resume",
@@ -54,7 +57,7 @@ pub static SCREEN: Screen = Screen {
             |model, _| export_stores(model),
         )
         .when(has_record),
-        OBSERVE,
+        TRY_AS_DEFAULT,
         Binding::change("clear-default", "C", "", "Clear the default access group", |model, _| {
             stage_default(model, None, false)
         })
@@ -81,6 +84,7 @@ pub static SCREEN: Screen = Screen {
         own(text("default", 13, 13, 3), default_group_marker),
         own(text("grants", 14, 26, 2), grants_cell),
         own(figure("stores", 6, 1), |_, item| count(store_counts(item).total()).into()),
+        own(figure("trial", 5, 1), trial_cell),
         own(text("share", 10, 20, 6), share_cell),
         own(figure("explicit", 8, 7), |_, item| count(store_counts(item).explicit).into()),
         own(figure("inherited", 9, 7), |_, item| count(store_counts(item).inherited).into()),
@@ -122,30 +126,30 @@ const MAKE_DEFAULT: Binding = Binding::change(
         stage_default(model, selected_group(model).cloned(), false);
     },
 )
-.when(|model| match selected_group(model) {
-    None => Err("no group selected"),
-    Some(group) if !group.active => Err("the group is inactive"),
-    Some(group) if model.default_group() == Some(&group.id) => {
-        Err("the group is already the default")
-    }
-    Some(_) => Ok(()),
-});
+.when(can_become_default);
 
-/// Switches the default group between observing and enforcing. The cursor must be on that group.
-const OBSERVE: Binding = Binding::change(
+/// Puts the group under the cursor on trial at the stores that inherit.
+const TRY_AS_DEFAULT: Binding = Binding::change(
     "observe",
     "o",
-    "",
-    "Toggle observe mode (log denials, permit) for the default",
+    "Try as default",
+    "Start a trial of the group at the stores that inherit: count what it would deny",
     |model, _| {
-        stage_default(model, selected_group(model).cloned(), !model.default_observes());
+        stage_default(model, selected_group(model).cloned(), true);
     },
 )
-.when(|model| match (selected_group(model), model.default_group()) {
-    (Some(group), Some(default)) if group.id == *default => Ok(()),
-    (_, None) => Err("no default group is set"),
-    (_, Some(_)) => Err("observe mode is for the default group or an allocation"),
-});
+.when(|model| trials::are_supported(model).and_then(|()| can_become_default(model)));
+
+fn can_become_default(model: &Model) -> Result<(), &'static str> {
+    match selected_group(model) {
+        None => Err("no group selected"),
+        Some(group) if !group.active => Err("the group is inactive"),
+        Some(group) if model.default_group() == Some(&group.id) => {
+            Err("the group is already the default")
+        }
+        Some(_) => Ok(()),
+    }
+}
 
 pub fn as_group(item: &Item) -> Option<&Arc<Group>> {
     if let Item::Group { group, .. } = item { Some(group) } else { None }
@@ -230,6 +234,16 @@ fn store_counts(item: &Item) -> StoreCounts {
     }
 }
 
+/// The number of stores that have the group on trial.
+fn trial_cell(model: &Model, item: &Item) -> Cell {
+    match item {
+        Item::Group { trial, .. } if trial.stores > 0 => {
+            Cell::new(count(trial.stores), model.theme.accent)
+        }
+        _ => Cell::new("·", model.theme.dim),
+    }
+}
+
 /// A bar for the group's share of all stores.
 fn share_cell(model: &Model, item: &Item) -> Cell {
     let columns = if model.size.0 >= WIDE_TERMINAL_COLUMNS { 20 } else { 10 };
@@ -244,34 +258,40 @@ fn selected_group(model: &Model) -> Option<&Arc<Group>> {
     as_group(record(model)?)
 }
 
-/// The cell that marks the default group: whether it only observes, and whether a change of the
-/// default is staged.
+/// The cell that marks the default group and its trial, and a staged change of either.
 pub fn default_group_marker(model: &Model, item: &Item) -> Cell {
-    let Item::Group { group, default, .. } = item else { return Cell::default() };
+    let Item::Group { group, default, trial, .. } = item else { return Cell::default() };
     let theme = &model.theme;
-    let staged_default = model.stage.commands().find_map(|command| {
-        if let Command::SetDefault { group, .. } = command { Some(group) } else { None }
+    let staged = model.stage.commands().find_map(|command| match command {
+        Command::SetDefault { group: named, observe, .. } => {
+            let is_this_group = named.as_ref().is_some_and(|named| *named.0 == *group.id.as_str());
+            Some((is_this_group, *observe))
+        }
+        _ => None,
     });
 
-    match (default, staged_default) {
-        (_, Some(Some(new_default))) if *new_default.0 == *group.id.as_str() => {
-            Cell::new(if *default { "± mode change" } else { "± new default" }, theme.changed)
-        }
-        (true, Some(_)) => Cell::new("± old default", theme.disabled),
-        (true, None) => Cell::new(
-            format!("★ {}", if model.default_observes() { "observe" } else { "default" }),
-            theme.accent,
-        ),
-        (false, _) => Cell::default(),
+    match staged {
+        Some((true, true)) => Cell::new("± new trial", theme.changed),
+        Some((true, false)) => Cell::new("± new default", theme.changed),
+        Some((false, false)) if *default => Cell::new("± old default", theme.disabled),
+        _ if *default && model.is_default_open() => Cell::new("★ open", theme.warn),
+        _ if *default => Cell::new("★ default", theme.accent),
+        _ if trial.default => Cell::new("◑ on trial", theme.accent),
+        _ => Cell::default(),
     }
 }
 
-/// Stages another default, or none.
+/// Stages another default or its trial, or no default.
 fn stage_default(model: &mut Model, group: Option<Arc<Group>>, observe: bool) {
     let Some(org) = model.org.clone() else { return };
 
     let title = match &group {
-        Some(group) if observe => format!("set the default to {} in observe mode", group.name),
+        Some(group) if observe && model.default_group().is_none() => {
+            format!("try {} as the default (stores without a group become open)", group.name)
+        }
+        Some(group) if observe => {
+            format!("try {} as the default ({})", group.name, trials::NOTHING_CHANGES)
+        }
         Some(group) => format!("set the default to {}", group.name),
         None => "clear the default (stores without a group lose all access)".to_owned(),
     };

@@ -1,6 +1,4 @@
-//! Changes to the marked or selected stores: their access group, zone and status.
-
-use std::collections::BTreeMap;
+//! Changes to the marked or selected stores: their access group, trial, zone and status.
 
 use bailiwick_policy::command::{Field, GroupRef, PutMode, StoreRow};
 use bailiwick_policy::ids::{OrgCode, StoreCode};
@@ -10,7 +8,7 @@ use bailiwick_policy::state::Via;
 
 use super::marks::{self, chosen, in_reach, staged};
 use super::prelude::*;
-use super::stores;
+use super::{stores, trials};
 use crate::console::stage::GroupLabel;
 
 pub const ALLOCATE: Binding = Binding::change(
@@ -33,14 +31,21 @@ pub const INHERIT: Binding = Binding::change(
 )
 .when(has_stores);
 
-pub const OBSERVE: Binding = Binding::change(
+pub const TRY: Binding = Binding::change(
     "observe",
     "o",
-    "Observe",
-    "Toggle observe mode for the marked or selected stores",
-    |model, _| toggle_observe_mode(model),
+    "Try",
+    "Start a trial of a group at the marked or selected stores: count what it would deny",
+    |model, _| {
+        let title = if would_open(model) {
+            "Try a group: stores without any group will permit every call"
+        } else {
+            "Try a group: nobody's access changes"
+        };
+        Picker::open_for_row(model, title, View::Groups, try_group);
+    },
 )
-.when(has_stores);
+.when(|model| trials::are_supported(model).and_then(|()| has_stores(model)));
 
 pub const MOVE: Binding = Binding::change(
     "move-stores",
@@ -154,6 +159,25 @@ fn allocate(model: &mut Model, group: Option<GroupLabel>) {
     staged(model, result, text);
 }
 
+/// Whether a trial would open one of the chosen stores, because it has no group that could decide.
+fn would_open(model: &Model) -> bool {
+    chosen(model).any(|row| matches!(row, Item::Store { group: None, .. }))
+}
+
+fn try_group(model: &mut Model, item: &Item) {
+    let (Some(org), Item::Group { group, .. }) = (model.org.clone(), item) else { return };
+    let stores = chosen_store_codes(model);
+
+    let effect =
+        if would_open(model) { "opens those without a group" } else { trials::NOTHING_CHANGES };
+    let store_count = counted(stores.len() as u64, "store");
+    let text = format!("staged: try {} at {store_count} ({effect}); press p", group.name);
+
+    let group = (group.id.clone(), group.name.as_str().into());
+    let result = model.stage.allocate(&org, Some(&group), true, stores);
+    staged(model, result, text);
+}
+
 /// Stages a command about the chosen stores, or several if one has no room for all of them. In its
 /// title, `{}` stands for their number.
 fn stage_chosen(
@@ -170,63 +194,6 @@ fn stage_chosen(
 
     let summary = title.replacen("{}", &counted(stores.len() as u64, "store"), 1);
     staged(model, result, format!("staged: {summary}; press p to preview"));
-}
-
-/// A group that is allocated to a store explicitly.
-struct Allocation {
-    store: StoreCode,
-    group: GroupLabel,
-    is_observing: bool,
-}
-
-/// A store's explicit allocation, as staged or else as in force. A break-glass group does not
-/// count, because it expires by itself.
-fn explicit_allocation(model: &Model, row: &Item) -> Option<Allocation> {
-    let Item::Store { store, group, over: break_glass, .. } = row else { return None };
-
-    if let Some((staged_group, is_observing)) = model.stage.allocation(&store.code) {
-        let (id, name) = staged_group?;
-        let group = (id.parse().ok()?, name.into());
-        return Some(Allocation { store: store.code.clone(), group, is_observing });
-    }
-
-    let group = group
-        .clone()
-        .filter(|(id, _)| store.group.as_ref() == Some(id) && break_glass.is_none())?;
-    Some(Allocation { store: store.code.clone(), group, is_observing: store.observe })
-}
-
-/// Makes the groups of the chosen stores only observe (AG-33), or enforce again if all of them
-/// observe. Stores that inherit the default are left out: they observe if the default does.
-fn toggle_observe_mode(model: &mut Model) {
-    let Some(org) = model.org.clone() else { return };
-    let allocations: Vec<_> =
-        chosen(model).filter_map(|row| explicit_allocation(model, row)).collect();
-    if allocations.is_empty() {
-        return model.notify(
-            Tone::Warn,
-            "observe mode needs an explicit group; the default observes under Access",
-        );
-    }
-
-    let should_observe = allocations.iter().any(|allocation| !allocation.is_observing);
-    let mode = if should_observe { "observing" } else { "enforcing" };
-    let store_count = counted(allocations.len() as u64, "store");
-    let skipped_note = match chosen(model).count() - allocations.len() {
-        0 => String::new(),
-        skipped => format!("; skipped {skipped} (inherited or break-glass)"),
-    };
-    let text = format!("staged: {store_count} {mode}{skipped_note}; press p to preview");
-
-    let mut stores_by_group = BTreeMap::<GroupLabel, Vec<StoreCode>>::new();
-    for Allocation { store, group, .. } in allocations {
-        stores_by_group.entry(group).or_default().push(store);
-    }
-
-    let result = stores_by_group.into_iter().try_for_each(|(group, stores)| {
-        model.stage.allocate(&org, Some(&group), should_observe, stores)
-    });
-    staged(model, result, text);
 }
 
 /// The ID of an object that can be suspended or resumed, and whether the object itself is active. A
@@ -291,41 +258,39 @@ fn activation_command(target: &ObjectId, should_activate: bool) -> (&'static str
     }
 }
 
-/// The cells for a store's group, as staged or else as in force, and for the source of that group.
+/// The cells for a store's group and trial, as staged or else as in force, and for the source of
+/// that group.
 pub fn group_cells(model: &Model, item: &Item) -> (Cell, Cell) {
     let theme = &model.theme;
-    let Item::Store { store, group, via, over: break_glass, .. } = item else {
+    let Item::Store { store, group, via, trial, over: break_glass, .. } = item else {
         return Default::default();
     };
     let current_name = group.as_ref().map_or("no group", |(_, name)| name);
 
-    if let Some((staged_group, is_observing)) = model.stage.allocation(&store.code) {
+    if let Some((staged_group, is_trial)) = model.stage.allocation(&store.code) {
         let staged_name = staged_group.map_or("default", |(_, name)| name);
-        let mode = if is_observing { " observing" } else { "" };
         // A store may only change how it gets its group, which the second cell then says.
-        if staged_name == current_name && !is_observing {
+        if staged_name == current_name && !is_trial {
             return (Cell::from(current_name), Cell::new("→ explicit", theme.changed));
         }
 
-        let change = format!("{current_name} → {staged_name}{mode}");
+        let link = if is_trial { ", to try" } else { " →" };
+        let change = format!("{current_name}{link} {staged_name}");
         return (Cell::new(change, theme.changed), Cell::new("staged", theme.dim));
     }
 
-    let name = if group.is_some() {
-        Cell::from(current_name)
-    } else {
-        Cell::new(current_name, theme.warn)
+    let name = match (group, trial) {
+        (_, Some((_, trial))) => Cell::new(format!("{current_name}, trying {trial}"), theme.accent),
+        (Some(_), None) => Cell::from(current_name),
+        (None, None) => Cell::new(current_name, theme.warn),
     };
     let source = match (via, break_glass) {
         (_, Some(break_glass)) => {
             let remaining = span_of(break_glass.until.0.saturating_sub(model.wall_ms));
             Cell::new(format!("break-glass, {remaining}"), theme.warn)
         }
-        (Some(Via::Explicit), None) if store.observe => Cell::new("observing", theme.accent),
+        (Some(_), None) if trials::is_open(model, store) => Cell::new("▲ open", theme.warn),
         (Some(Via::Explicit), None) => Cell::new("explicit", theme.dim),
-        (Some(Via::Default), None) if model.default_observes() => {
-            Cell::new("inherited, observing", theme.accent)
-        }
         (Some(Via::Default), None) => Cell::new("inherited", theme.dim),
         (None, None) => Cell::default(),
     };

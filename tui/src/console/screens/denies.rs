@@ -1,279 +1,273 @@
-//! Denials: the requests that were denied, or would have been, as the nodes count them. Equal
-//! requests share a row.
+//! Denials: the requests that were denied, or that a trial would deny, grouped by endpoint, reason
+//! and access group. An open group lists its tills and other subjects. The node applies the filter.
 
-use bailiwick_policy::action_resource::failed_test;
-use bailiwick_policy::ids::Tick;
-use bailiwick_policy::report::limit::Limit;
-use bailiwick_rpc::api::{Denial, DenialsReply, DenialsRequest};
+mod draw;
+mod repair;
 
-use super::explain;
+use std::cmp::Reverse;
+
+use bailiwick_policy::trial::TrialEnd;
+use bailiwick_rpc::api::{ApiError, Denial, DenialGroup, DenialMode, DenialsReply, DenialsRequest};
+
 use super::prelude::*;
-use super::records::styled::padded;
-use crate::cli::denies::{key, missing};
+use super::{explain, trials};
+use crate::cli::denies::key;
 use crate::console::effect::Effects;
-use crate::console::reasons;
-use crate::time::{moment, parse_past};
+use crate::console::model::Cursor;
+use crate::console::stage::GroupLabel;
 
-const ROWS: QueryKey = QueryKey::Data(View::Denies, 0);
+const DENIALS: QueryKey = QueryKey::Data(View::Denies, 0);
 /// Milliseconds between reads.
 const EVERY_MS: u64 = 2_000;
 const ROWS_MAX: usize = 500;
-const MINUTE_MS: u64 = 60_000;
+/// Denials whose last times are about this close count as equally recent, in milliseconds.
+const EQUALLY_RECENT_MS: u64 = 5 * 60_000;
+
+const FILTER: &str = "any store selector, such as store:CODE or zone:CODE; till:STORE/TILL user:ID \
+    application:ID group:NAME trial:NAME reason:CODE status:denied|trial|open since:2h until:DATE \
+    at:\"yesterday 14:02\"";
+
+/// The state of the screen.
+#[derive(Clone, Debug, Default)]
+pub struct Denials {
+    open: Option<OpenGroup>,
+    /// The repair that has been asked for, until the node has answered.
+    repair: Option<repair::Repair>,
+}
+
+/// The group whose subjects are listed, and the list of groups as it was left.
+#[derive(Clone, Debug)]
+struct OpenGroup {
+    group: DenialGroup,
+    list_cursor: Cursor,
+    list_reply: Option<(Read, Response)>,
+}
 
 pub static SCREEN: Screen = Screen {
     title: "Denials",
     keys: KEYS,
-    filter: Some("status:denied|observed since:2h, or text in the subject, path or reason code"),
-    age_query: Some(ROWS),
+    filter: Some(FILTER),
+    age_query: Some(DENIALS),
     awaits,
     queries,
     respond,
-    focus: |model| Focus::Rows(rows(model).len()),
+    refresh_derived: restore_list,
+    focus: |model| Focus::Rows(listed(model).len()),
+    sideways: |model, to_right| if to_right { open_group(model) } else { *pane_mut(model) = 0 },
+    close: |model| std::mem::take(pane_mut(model)) > 0,
     copied,
-    prose,
-    draw,
+    prose: draw::prose,
+    draw: draw::draw,
     command_line,
     ..BLANK
 };
 
-const KEYS: &[Binding] = &[Binding::new(
-    "open",
-    "enter x",
-    "Explain",
-    "Explain the selected denial at its revision, and what has changed since",
-    explain_selected,
-)
-.when(has_selection)];
-
-const COLUMNS: &[Column] = &[
-    figure("age", 6, 0),
-    figure("rev", 5, 3),
-    text("subject", 20, 30, 0),
-    text("request", 20, 64, 0),
-    text("reason", 24, 40, 1),
-    figure("count", 5, 2),
-    text("place", 12, 24, 3),
-    // Wider than its text, so that it appears only if the request and the place have room.
-    figure("first seen", 20, 4),
+const KEYS: &[Binding] = &[
+    Binding::new(
+        "open",
+        "enter",
+        "Open",
+        "List the tills and paths of the selected row, or explain the selected till",
+        open_or_explain,
+    )
+    .when(has_selection),
+    repair::ALLOW,
+    trials::ENFORCE_EVERYWHERE,
+    Binding::new(
+        "explain",
+        "x",
+        "Explain",
+        "Explain the last denial of the row, with the change that caused it",
+        |model, _| explain::open(model, View::Explain),
+    ),
+    trials::DROP_EVERYWHERE,
 ];
 
-/// The parts of the filter. Words with an unknown prefix are search text, because subjects contain
-/// colons too.
-#[derive(Default)]
-struct Filter<'a> {
-    words: Vec<&'a str>,
-    observed: Option<bool>,
-    since: Option<&'a str>,
+/// What the table lists.
+#[derive(Clone, Copy)]
+enum Listed<'a> {
+    Groups(&'a [DenialGroup]),
+    Subjects(&'a [Denial]),
 }
 
-/// The rows that the cluster has found; none while the filter is invalid.
-pub fn rows(model: &Model) -> &[Denial] {
-    match last_reply(model) {
-        Some((_, reply)) if request(model).is_ok() => &reply.rows,
-        _ => &[],
+impl Listed<'_> {
+    fn len(self) -> usize {
+        match self {
+            Self::Groups(groups) => groups.len(),
+            Self::Subjects(rows) => rows.len(),
+        }
     }
 }
 
+/// The rows of the table; none while the filter is invalid.
+fn listed(model: &Model) -> Listed<'_> {
+    match reply(model).filter(|_| filter_error(model).is_none()) {
+        None => Listed::Groups(&[]),
+        // A node of the previous release sends no groups.
+        Some(reply) if model.denials.open.is_some() || !reply.is_grouped => {
+            Listed::Subjects(&reply.rows)
+        }
+        Some(reply) => Listed::Groups(&reply.groups),
+    }
+}
+
+#[cfg(test)]
+pub fn row_count(model: &Model) -> usize {
+    listed(model).len()
+}
+
+/// The selected denial, or the last one of the selected group.
 pub fn current(model: &Model) -> Option<&Denial> {
-    rows(model).get(model.cursor(View::Denies).at)
+    let at = model.cursor(View::Denies).at;
+    match listed(model) {
+        Listed::Groups(groups) => groups.get(at).map(|group| &group.latest),
+        Listed::Subjects(rows) => rows.get(at),
+    }
+}
+
+/// The group that is open, or else the one under the cursor.
+fn current_group(model: &Model) -> Option<&DenialGroup> {
+    match (&model.denials.open, listed(model)) {
+        (Some(open), _) => Some(&open.group),
+        (None, Listed::Groups(groups)) => groups.get(model.cursor(View::Denies).at),
+        (None, Listed::Subjects(_)) => None,
+    }
+}
+
+/// The access group that lacks the grant, under its ID if its name is unknown.
+fn access_group(group: &DenialGroup) -> Option<GroupLabel> {
+    let id = group.key.access_group.as_ref()?;
+    Some((id.clone(), group.access_group_name.as_deref().unwrap_or(id.as_str()).into()))
+}
+
+/// The access group of the selected denial, if it was observed in a way that can end like this.
+pub fn group_to_end(model: &Model, end: TrialEnd) -> Option<GroupLabel> {
+    let group = current_group(model)?;
+    match (group.key.mode, end) {
+        (DenialMode::Trial, _) | (DenialMode::Open, TrialEnd::Enforce) => access_group(group),
+        (DenialMode::Open, TrialEnd::Drop) | (DenialMode::Enforced, _) => None,
+    }
 }
 
 fn has_selection(model: &Model) -> Result<(), &'static str> {
     current(model).map(|_| ()).ok_or("no denial selected")
 }
 
-fn explain_selected(model: &mut Model, _: &mut Effects) {
-    explain::open(model, View::Explain);
+fn open_or_explain(model: &mut Model, _: &mut Effects) {
+    match listed(model) {
+        Listed::Groups(_) => open_group(model),
+        Listed::Subjects(_) => explain::open(model, View::Explain),
+    }
+}
+
+fn open_group(model: &mut Model) {
+    let Some(group) = current_group(model).filter(|_| pane(model) == 0).cloned() else { return };
+
+    let list_cursor = model.cursors.remove(&View::Denies).unwrap_or_default();
+    let list_reply = model.requests.replies.remove(&DENIALS);
+    model.denials.open = Some(OpenGroup { group, list_cursor, list_reply });
+    *pane_mut(model) = 1;
+}
+
+/// Shows the groups as they were left, once the focus has returned to them.
+fn restore_list(model: &mut Model) {
+    if pane(model) > 0 {
+        return;
+    }
+    let Some(OpenGroup { list_cursor, list_reply, .. }) = model.denials.open.take() else { return };
+
+    model.cursors.insert(View::Denies, list_cursor);
+    model.requests.replies.remove(&DENIALS);
+    model.requests.replies.extend(list_reply.map(|reply| (DENIALS, reply)));
 }
 
 fn awaits(model: &Model) -> Option<QueryKey> {
-    let answered = last_reply(model).map(|(request, _)| request);
-    (request(model).ok().as_ref() != answered).then_some(ROWS)
+    let is_answered = matches!(
+        model.requests.reply(DENIALS),
+        Some((Read::Denials(asked), _)) if *asked == request(model)
+    );
+    if is_answered { repair::query(model).map(|query| query.key) } else { Some(DENIALS) }
 }
 
 fn queries(model: &Model) -> Result<Vec<Query>, String> {
-    Ok(vec![Query::read(ROWS, Read::Denials(request(model)?), Fresh::Every(EVERY_MS))])
+    let denials = Query::read(DENIALS, Read::Denials(request(model)), Fresh::Every(EVERY_MS));
+    Ok([denials].into_iter().chain(repair::query(model)).collect())
 }
 
-/// Stores a reply. The cursor stays on its denial, wherever the row has moved, unless the cursor is
-/// on the first row.
-fn respond(model: &mut Model, query: QueryKey, read: &Read, result: Result<Response, CallError>) {
-    let selected = current(model).map(key).filter(|_| model.cursor(View::Denies).at > 0);
+fn request(model: &Model) -> DenialsRequest {
+    DenialsRequest {
+        org: model.org.clone(),
+        filter: model.filter_text(View::Denies).to_owned(),
+        group: model.denials.open.as_ref().map(|open| open.group.key.clone()),
+        max: ROWS_MAX,
+        ..DenialsRequest::default()
+    }
+}
+
+/// Stores a reply. The cursor stays on its row, wherever that has moved, unless the cursor is on
+/// the first row.
+fn respond(
+    model: &mut Model,
+    query: QueryKey,
+    read: &Read,
+    mut result: Result<Response, CallError>,
+) {
+    if query != DENIALS {
+        return repair::respond(model, result);
+    }
+
+    if let Ok(Response::Denials(reply)) = &mut result {
+        sort_steadily(&mut reply.groups, |group| (group.latest.last.0, group.count));
+        sort_steadily(&mut reply.rows, |row| (row.last.0, row.count));
+    }
+
+    let is_below_first = model.cursor(View::Denies).at > 0;
+    let group = current_group(model).map(|group| group.key.clone());
+    let row = current(model).map(key);
     keep_reply(model, query, read, result);
 
-    if let Some(selected) = selected
-        && let Some(at) = rows(model).iter().position(|row| key(row) == selected)
-    {
+    let moved_to = match listed(model) {
+        Listed::Groups(groups) => groups.iter().position(|it| Some(&it.key) == group.as_ref()),
+        Listed::Subjects(rows) => rows.iter().position(|it| Some(key(it)) == row),
+    };
+    if let Some(at) = moved_to.filter(|_| is_below_first) {
         model.cursors.entry(View::Denies).or_default().at = at;
     }
+}
+
+/// Puts the recent rows first, and the frequent ones first among those. Sorted by time alone, rows
+/// would swap places with every call.
+fn sort_steadily<T>(rows: &mut [T], last_and_count: fn(&T) -> (u64, u64)) {
+    let newest = rows.iter().map(|row| last_and_count(row).0).max().unwrap_or(0);
+    rows.sort_by_key(|row| {
+        let (last, count) = last_and_count(row);
+        ((newest - last) / EQUALLY_RECENT_MS, Reverse(count))
+    });
+}
+
+fn reply(model: &Model) -> Option<&DenialsReply> {
+    match model.requests.reply(DENIALS)? {
+        (_, Response::Denials(reply)) => Some(reply),
+        _ => None,
+    }
+}
+
+/// Why the node has rejected the filter.
+fn filter_error(model: &Model) -> Option<&CallError> {
+    model.requests.error(DENIALS).filter(|error| error.code() == ApiError::BAD_REQUEST)
 }
 
 fn copied(model: &Model) -> Option<String> {
     current(model).map(|row| format!("{} {} {}", row.subject, row.method, row.path))
 }
 
+/// No command prints the rows of exactly one group.
 fn command_line(model: &Model) -> Option<Vec<String>> {
-    let filter = parse_filter(model).ok()?;
-
     let mut words = of_org(model.org.as_ref(), &["audit", "denies"]);
-    if let Some(observed) = filter.observed {
-        words.push(if observed { "--observed" } else { "--denied" }.to_owned());
+
+    let filter = model.filter_text(View::Denies);
+    if !filter.is_empty() {
+        words.push(format!("--where={filter}"));
     }
-    words.extend(filter.since.map(|since| format!("--since={since}")));
-    if !filter.words.is_empty() {
-        words.push(format!("--text={}", filter.words.join(" ")));
-    }
-    Some(words)
-}
-
-fn request(model: &Model) -> Result<DenialsRequest, String> {
-    let Filter { words, observed, since } = parse_filter(model)?;
-
-    // A duration counts from a whole minute, so that the request does not change more often.
-    let now = Tick(model.wall_ms / MINUTE_MS * MINUTE_MS);
-    let since = since.map(|text| parse_past(text)?.in_utc(now)).transpose()?;
-
-    Ok(DenialsRequest {
-        org: model.org.clone(),
-        text: words.join(" "),
-        max: ROWS_MAX,
-        observed,
-        since,
-    })
-}
-
-fn parse_filter(model: &Model) -> Result<Filter<'_>, String> {
-    let mut filter = Filter::default();
-    for word in model.filter_text(View::Denies).split_whitespace() {
-        match word.split_once(':') {
-            Some(("status", status)) => filter.observed = Some(parse_is_observed(status)?),
-            Some(("since", since)) => filter.since = Some(since),
-            _ => filter.words.push(word),
-        }
-    }
-    Ok(filter)
-}
-
-/// Parses the value of `status:`, which may be abbreviated.
-fn parse_is_observed(status: &str) -> Result<bool, String> {
-    match status {
-        "" => Err("missing value after `status:`: expected `denied` or `observed`".to_owned()),
-        _ if "observed".starts_with(status) => Ok(true),
-        _ if "denied".starts_with(status) => Ok(false),
-        _ => Err(format!("invalid status `{status}`: expected `denied` or `observed`")),
-    }
-}
-
-/// The last reply, with its request.
-fn last_reply(model: &Model) -> Option<(&DenialsRequest, &DenialsReply)> {
-    match model.requests.reply(ROWS)? {
-        (Read::Denials(request), Response::Denials(reply)) => Some((request, reply)),
-        _ => None,
-    }
-}
-
-fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
-    let footer = folded(footer(model), usize::from(area.width.saturating_sub(4)));
-    let height = u16::try_from(footer.len()).unwrap_or(u16::MAX).min(area.height / 3);
-    let [list, below] =
-        Layout::vertical([Constraint::Min(1), Constraint::Length(height)]).areas(area);
-    canvas.lines(padded(below, 2), &footer);
-
-    let (title, note) = title_and_note(model);
-    let rows = rows(model);
-    if rows.is_empty() {
-        let inner = canvas.titled(list, title, &note, true);
-        let empty = ("No recent denials", "A node resets its denial counts when it restarts.");
-        let is_filtered = !model.filter_text(View::Denies).is_empty();
-        return absent(canvas, inner, &model.load(ROWS), is_filtered, empty);
-    }
-
-    let table = Table { note, ..Table::new(title, COLUMNS, true) };
-    table.rows(canvas, list, rows, Some(model.cursor(View::Denies)), |_, row| cells(model, row));
-}
-
-fn title_and_note(model: &Model) -> (&'static str, String) {
-    let reply = last_reply(model).map(|(_, reply)| reply);
-    let title = match reply {
-        Some(reply) if reply.visible_only => "Denials in your scope",
-        _ => "Denials",
-    };
-
-    let state = if model.frozen { "frozen" } else { "live" };
-    let note = match reply.map(|reply| reply.since.0) {
-        Some(since @ 1..) => format!("since {}, {state}", ago(model.wall_ms, since)),
-        _ => state.to_owned(),
-    };
-    (title, note)
-}
-
-fn cells(model: &Model, row: &Denial) -> Row {
-    let mut age = Cell::age(model, row.last.0);
-    age.text = span_of(model.wall_ms.saturating_sub(row.last.0));
-
-    let or_dot = |text: Option<String>| text.map_or(Cell::new("·", model.theme.dim), Cell::from);
-
-    vec![
-        age,
-        or_dot(row.revision.map(|revision| format!("r{revision}"))),
-        names::in_text(model, &row.subject).into(),
-        explain::describe_access(&row.method, &row.path).into(),
-        reason_cell(model, row),
-        count(row.count).into(),
-        or_dot(place_of(row).map(|place| names::in_cell(model, &place))),
-        Cell::age(model, row.first.0),
-    ]
-    .into()
-}
-
-fn reason_cell(model: &Model, row: &Denial) -> Cell {
-    let reason = match failed_test(&row.path) {
-        Some(test) => format!("failed \"{}\"", Limit::of_conditions(test)),
-        None => reasons::describe(&row.reason).unwrap_or(&row.reason).to_owned(),
-    };
-
-    if row.observed {
-        Cell::new(format!("◑ observed: {reason}"), model.theme.warn)
-    } else {
-        Cell::new(format!("✗ {reason}"), model.theme.bad)
-    }
-}
-
-/// The subjects and places whose names are read.
-fn prose(model: &Model) -> Vec<TextLine> {
-    names::of_rows(model, rows(model), model.cursor(View::Denies).top, |row| {
-        format!("{} {}", row.subject, place_of(row).unwrap_or_default())
-    })
-}
-
-/// The place of a request. A till or a store that names no place acts at its own store.
-fn place_of(row: &Denial) -> Option<String> {
-    if row.place.is_some() {
-        return row.place.clone();
-    }
-    let site = row.subject.strip_prefix("till:").or(row.subject.strip_prefix("store:"))?;
-    site.split('/').next().map(|code| format!("store:{code}"))
-}
-
-/// The lines below the table: what the counts lack, and the details of the selected row.
-fn footer(model: &Model) -> Vec<TextLine> {
-    let theme = &model.theme;
-    let mut warnings = last_reply(model)
-        .map(|(_, reply)| missing(&reply.silent, reply.dropped))
-        .unwrap_or_default();
-    if let Some(error) = model.requests.error(ROWS).filter(|_| !rows(model).is_empty()) {
-        warnings.insert(0, format!("refresh failed: {error}"));
-    }
-
-    let mut lines: Vec<TextLine> =
-        warnings.into_iter().map(|warning| (format!("▲ {warning}"), theme.warn)).collect();
-    lines.extend(current(model).map(|row| (details(model, row), theme.dim)));
-    lines
-}
-
-fn details(model: &Model, row: &Denial) -> String {
-    let reason = reasons::with_code(&row.reason);
-    let place = row.place.as_ref().map(|place| format!(" at {place}")).unwrap_or_default();
-    let place = names::in_text(model, &place);
-    format!("{reason}{place} · {}× · {}", count(row.count), moment(row.last))
+    model.denials.open.is_none().then_some(words)
 }

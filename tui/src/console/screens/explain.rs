@@ -1,6 +1,6 @@
 //! Explain: the decision on one request, the facts that led to it, and for a denial the changes
-//! that would permit it. A past decision is explained at its own revision, followed by what has
-//! changed since.
+//! that would permit it. A past decision is explained at its own revision, with the change that
+//! caused it and what has changed since.
 
 mod draw;
 mod limit;
@@ -8,14 +8,15 @@ mod limit;
 use bailiwick_policy::action_resource::ActionResource;
 use bailiwick_policy::decide::request::Subject;
 use bailiwick_policy::explain::Remedy;
-use bailiwick_policy::ids::Revision;
+use bailiwick_policy::ids::{Revision, Tick};
 use bailiwick_policy::permission::Action;
 use bailiwick_policy::place::Place;
 use bailiwick_rpc::api::{
     At, CheckContext, CheckRequest, DecisionHistoryReply, DecisionHistoryRequest, Denial,
-    ExplainReply, GetReply, WhoCanRequest, encode_command,
+    ExplainReply, GetReply, RevisionAtRequest, WhoCanRequest, encode_command,
 };
 
+use super::matrices::{Earlier, parse_earlier};
 use super::prelude::*;
 use super::{denies, who_can};
 use crate::cli::access_words;
@@ -54,6 +55,11 @@ const RESOURCE: FormField = FormField::new(
     Kind::Resource,
 );
 
+const WHEN: FormField = FormField::text("When", "");
+
+/// The revision at the time that the user entered.
+const REVISION: QueryKey = QueryKey::Data(View::Explain, 11);
+
 /// The user of a new request, whose only store becomes its place.
 const USER: QueryKey = QueryKey::Data(View::Explain, 10);
 
@@ -64,6 +70,8 @@ pub struct Explain {
     question: CheckRequest,
     /// The recorded denial that the request comes from.
     denial: Option<Denial>,
+    /// The time that the user asked about. `question.at` is set once its revision is known.
+    time: Option<Tick>,
     /// Whether the answer assumes that all staged edits are applied.
     assumes_pending: bool,
     /// Whether the request waits for its user's store.
@@ -80,6 +88,11 @@ impl Explain {
     fn is_complete(&self) -> bool {
         let CheckRequest { subject, action, resource, .. } = &self.question;
         [subject, action, resource].iter().all(|text| !text.is_empty())
+    }
+
+    /// The time whose revision is still to be looked up.
+    fn unresolved_time(&self) -> Option<Tick> {
+        self.time.filter(|_| !matches!(self.question.at, At::AtExactly(_)))
     }
 
     /// The past revision to explain. Pending changes apply only to the present.
@@ -145,6 +158,9 @@ const KEYS: &[Binding] = &[
         edit,
     )
     .rowless(),
+    Binding::new("pick-date", "@", "Date", "Explain the decision at an earlier time", pick_date)
+        .rowless()
+        .when(|model| model.explain.is_complete().then_some(()).ok_or("enter a request first")),
     Binding::new("pick-place", "f", "Place", "Choose the place of the request", pick_place)
         .rowless()
         .when(takes_place),
@@ -230,7 +246,9 @@ pub fn open(model: &mut Model, _: View) {
         denial = None;
     }
 
+    let time = model.explain.time.filter(|_| question == model.explain.question);
     set_request(model, question);
+    model.explain.time = time.filter(|_| denial.is_none());
     model.explain.denial = denial;
     model.explain.needs_store = is_new;
     go(model, View::Explain);
@@ -247,6 +265,11 @@ fn queries(model: &Model) -> Result<Vec<Query>, String> {
     }
     if let Some(user) = user_without_store(model) {
         return Ok(vec![Query::read(USER, Read::Get(user, model.at()), Fresh::Once)]);
+    }
+
+    if let Some(time) = model.explain.unresolved_time() {
+        let read = Read::RevisionAt(RevisionAtRequest { org: model.org.clone(), time });
+        return Ok(vec![Query::read(REVISION, read, Fresh::Once)]);
     }
 
     let request = request(model);
@@ -281,12 +304,29 @@ fn user_without_store(model: &Model) -> Option<ObjectId> {
         .then_some(ObjectId::User(model.org.clone()?, user))
 }
 
-/// Stores a reply. If the request's user works at exactly one store, that store becomes the place.
 fn respond(model: &mut Model, key: QueryKey, read: &Read, result: Result<Response, CallError>) {
-    if key != USER {
-        return keep_reply(model, key, read, result);
+    match key {
+        USER => on_user(model, read, result),
+        REVISION => on_revision(model, result),
+        _ => keep_reply(model, key, read, result),
     }
+}
 
+fn on_revision(model: &mut Model, result: Result<Response, CallError>) {
+    match result {
+        Ok(Response::RevisionAt(reply)) => {
+            model.explain.question.at = At::AtExactly(reply.revision)
+        }
+        Ok(_) => {}
+        Err(error) => {
+            model.explain.time = None;
+            model.notify(Tone::Bad, format!("showing the current decision: {error}"));
+        }
+    }
+}
+
+/// If the request's user works at exactly one store, that store becomes the place.
+fn on_user(model: &mut Model, read: &Read, result: Result<Response, CallError>) {
     let is_awaited =
         matches!(read, Read::Get(id, _) if user_without_store(model).as_ref() == Some(id));
     if !is_awaited {
@@ -307,6 +347,9 @@ fn awaits(model: &Model) -> Option<QueryKey> {
     }
     if user_without_store(model).is_some() {
         return Some(USER);
+    }
+    if model.explain.unresolved_time().is_some() {
+        return Some(REVISION);
     }
     if reply(model).is_none() {
         return Some(ANSWER);
@@ -444,6 +487,27 @@ fn stage_fix(model: &mut Model, _: &mut Effects) {
     pipeline::stage(model, edits);
 }
 
+fn pick_date(model: &mut Model, _: &mut Effects) {
+    let note = "Enter a time (yesterday 14:02, in UTC unless you add a zone), an age (2h) or a \
+        revision (r42). Leave the line empty for the present.";
+    Form::new("Explain an earlier decision", note, &[(WHEN, "")], set_date).reopen(model);
+}
+
+fn set_date(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String> {
+    let text = form.text(0);
+    let earlier = if text.is_empty() { None } else { Some(parse_earlier(model, text)?) };
+    let (at, time) = match earlier {
+        Some(Earlier::Revision(revision)) => (At::AtExactly(revision), None),
+        Some(Earlier::Time(time)) => (At::Local, Some(time)),
+        None => (At::Local, None),
+    };
+
+    set_request(model, CheckRequest { at, ..model.explain.question.clone() });
+    model.explain.time = time;
+    model.explain.assumes_pending = false;
+    Ok(())
+}
+
 fn pick_place(model: &mut Model, _: &mut Effects) {
     let lists = [View::Allocate, View::Zones, View::Concepts];
     Picker::open(model, "Where is the request made?", &lists, |model, place| {
@@ -527,12 +591,13 @@ fn submit_with_subject(model: &mut Model, form: &Form, subject: String) -> Resul
 
 /// Replaces the open request, and discards what was known about the previous one.
 fn set_request(model: &mut Model, question: CheckRequest) {
-    for key in [USER, ANSWER, HISTORY_SINCE] {
+    for key in [USER, REVISION, ANSWER, HISTORY_SINCE] {
         model.requests.forget(key);
     }
 
     model.cursors.remove(&View::Explain);
     model.explain.question = question;
     model.explain.denial = None;
+    model.explain.time = None;
     model.explain.needs_store = false;
 }

@@ -320,7 +320,10 @@ pub fn bundle_of(item: &Item) -> Option<Bundle> {
 /// Wraps a stored bundle in a list item whose counts are zero.
 pub fn item_of(object: Object) -> Option<Item> {
     Some(match object {
-        Object::Group(group) => Item::Group { group, explicit: 0, inherited: 0, default: false },
+        Object::Group(group) => {
+            let trial = bailiwick_policy::report::list::GroupTrial::default();
+            Item::Group { group, explicit: 0, inherited: 0, default: false, trial }
+        }
         Object::Set(set) => Item::Set { set, standard: false, users: 0 },
         Object::Control(control) => Item::Control { control, predefined: false, groups: 0 },
         Object::Role(role) => {

@@ -531,7 +531,7 @@ fn preview_lines(model: &Model, staged: &Staged, reply: &PreviewReply) -> Vec<Te
     }
 
     if !reply.impact.is_none() {
-        let details = summary::details(theme, &reply.impact, model.pending.is_full);
+        let details = summary::details(theme, reply, model.pending.is_full);
         lines.extend(section(theme, "Access".to_owned(), details));
     }
     lines
@@ -662,7 +662,7 @@ fn combined_lines(model: &Model) -> Vec<TextLine> {
         None => {
             let commands = Vec::from_iter(edits.iter().map(|staged| &staged.command));
             lines.extend(summary::combined_outcome(theme, &commands, reply));
-            let details = summary::details(theme, &reply.impact, model.pending.is_full);
+            let details = summary::details(theme, reply, model.pending.is_full);
             lines.extend(details.into_iter().map(indent));
         }
     }

@@ -212,7 +212,7 @@ fn outcome_lines(
     let mut lines = summary::outcome(theme, &proposal.command, reply);
     lines.extend(summary::warnings(theme, &reply.warnings));
     if !reply.impact.is_none() {
-        let details = summary::details(theme, &reply.impact, true);
+        let details = summary::details(theme, reply, true);
         lines.extend(pending::section(theme, "Access".to_owned(), details));
     }
     lines

@@ -257,7 +257,7 @@ fn forecast_lines(theme: &Theme, reply: &DeferredPreviewReply) -> Vec<TextLine> 
 
     lines.extend(summary::headline(theme, preview));
     lines.extend(summary::warnings(theme, &preview.warnings));
-    lines.extend(summary::details(theme, &preview.impact, false));
+    lines.extend(summary::details(theme, preview, false));
     lines.extend(summary::changes(theme, preview, false));
     lines
 }

@@ -7,7 +7,7 @@ use bailiwick_policy::impact::among;
 use bailiwick_policy::name::search_form;
 use bailiwick_policy::object::Store;
 
-use super::allocate::{ALLOCATE, INHERIT, MOVE, OBSERVE, group_cells};
+use super::allocate::{ALLOCATE, INHERIT, MOVE, TRY, group_cells};
 use super::labels;
 use super::marks::{self, MARK, MARK_ALL, MARKS_MAX, RANGE, UNMARK};
 use super::places::{edit_till, new_till};
@@ -89,6 +89,9 @@ pub static SCREEN: Screen = Screen {
 const KEYS: &[Binding] = &[
     MARK,
     ALLOCATE,
+    super::trials::ENFORCE_AT_STORES,
+    super::trials::DROP_AT_STORES,
+    TRY,
     UNMARK,
     Binding::new(
         "open",
@@ -129,7 +132,7 @@ const KEYS: &[Binding] = &[
         pick_filter,
     )
     .rowless(),
-    OBSERVE,
+    super::suggest::OPEN,
     super::matrices::OPEN,
     labels::EDIT_LABELS,
     Binding::change_record(

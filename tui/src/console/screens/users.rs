@@ -276,6 +276,7 @@ pub static APPLICATIONS: Screen = Screen {
             "Edit the application's name, access group, scopes, source and external ID",
             EDIT.run,
         ),
+        super::suggest::OPEN,
         SUSPEND,
         REMOVE,
     ],

@@ -428,7 +428,7 @@ fn allocates_any(staged: &Staged, stores: &BTreeSet<StoreCode>) -> bool {
 /// The title of an allocation, in which `{}` stands for the number of stores.
 fn allocation_title(group: Option<&GroupLabel>, observe: bool) -> String {
     match group {
-        Some((_, name)) if observe => format!("allocate {name} to {{}} in observe mode"),
+        Some((_, name)) if observe => format!("try {name} at {{}}"),
         Some((_, name)) => format!("allocate {name} to {{}}"),
         None => "clear the group of {}: inherit the default".to_owned(),
     }

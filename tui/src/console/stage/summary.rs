@@ -1,5 +1,6 @@
 //! The text of a preview: who gains and loses access, the warnings, and the changed objects.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use bailiwick_admin::results::change::ChangeRecord;
@@ -8,7 +9,7 @@ use bailiwick_policy::command::Command;
 use bailiwick_policy::entitlements::What;
 use bailiwick_policy::ids::ResourceId;
 use bailiwick_policy::impact::{
-    Impact, ImpactRow, PeopleRow, PlacesRow, among, counted, stores_and_tills,
+    Impact, ImpactRow, PeopleRow, PlacesRow, ResourcePart, Status, among, counted, stores_and_tills,
 };
 use bailiwick_policy::object::Object;
 use bailiwick_policy::risk::{Category, Hazard, HazardKind, NOT_ASSESSED};
@@ -22,12 +23,16 @@ use crate::console::widgets::canvas::TextLine;
 use crate::sentence::capitalised;
 use crate::show::impact::{self, Listed};
 use crate::show::warnings::grouped;
-use crate::show::{change_lines, changes_lines, count_places, highlights};
+use crate::show::{
+    TRIAL_IMPACT, change_lines, changes_lines, count_places, highlights, only_starts_trial,
+};
 
 /// The classes of stores, or of people, that the short form describes.
 const SHORT_ROWS: usize = 4;
 /// The rights that the short form lists for a class of people.
 const SHORT_RIGHTS: usize = 3;
+/// The losses in use that a headline names.
+const HEADLINE_USED: usize = 4;
 /// The further users or stores that a grouped warning names.
 const SHORT_SUBJECTS: usize = 2;
 /// The most lines about changed objects in the short form.
@@ -128,19 +133,27 @@ fn rotation_line(theme: &Theme, command: &Command) -> Option<TextLine> {
     Some((text.to_owned(), style))
 }
 
-/// Who loses and who gains access, in at most a line each, and then the hazards.
+/// Who loses access and whether that is in use, who gains access, and then the hazards.
 pub fn headline(theme: &Theme, reply: &PreviewReply) -> Vec<TextLine> {
     let impact = &reply.impact;
     let hazards = hazards(theme, reply);
-    let mut lines = losses_and_gains(theme, impact);
+    let mut lines = Vec::from_iter(losses(impact).map(|line| (line, theme.bad)));
+    lines.extend(usage(theme, reply, HEADLINE_USED));
+
+    // A store that opens, or an endpoint that becomes public, is no gain to be reassured about.
+    let mut kinds = reply.risk.iter().flat_map(|risk| &risk.hazards).map(|hazard| hazard.kind);
+    let opens = kinds.any(|kind| kind == HazardKind::Enforcement);
+    lines.extend(gains(impact).map(|line| (line, if opens { theme.warn } else { theme.good })));
 
     // The impact counts neither credentials nor identifiers, so it must not reassure about those.
     let may_hide_loss = reply.risk.as_ref().is_none_or(|risk| {
         risk.is_irreversible() || risk.hazards.iter().any(|it| it.kind == HazardKind::Identifier)
     });
-    if impact.is_none() && hazards.is_empty() {
+    if only_starts_trial(reply) && hazards.is_empty() {
+        lines.push((format!("✓ {}", capitalised(TRIAL_IMPACT)), theme.good));
+    } else if impact.is_none() && hazards.is_empty() {
         lines.push(("✓ No change in access".to_owned(), theme.good));
-    } else if !impact.takes_access() && !may_hide_loss {
+    } else if !impact.takes_access() && !may_hide_loss && !opens {
         lines.push(("✓ Nobody loses access".to_owned(), theme.good));
     }
 
@@ -168,24 +181,29 @@ fn hazards(theme: &Theme, reply: &PreviewReply) -> Vec<TextLine> {
     risk.hazards.iter().map(describe).collect()
 }
 
-fn losses_and_gains(theme: &Theme, impact: &Impact) -> Vec<TextLine> {
-    let losses = [
-        describe_affected(impact, "lose", |row| row.endpoints_lost, |row| row.lost),
-        describe_places(impact, false),
-    ];
-    let gains = [
-        describe_affected(impact, "gain", |row| row.endpoints_gained, |row| row.gained),
-        describe_places(impact, true),
-    ];
+/// Whether the losses are in use. At most `used_max` of those that are or may be are named.
+fn usage(theme: &Theme, reply: &PreviewReply, used_max: usize) -> Vec<TextLine> {
+    let styled = |(line, status): (String, Option<Status>)| match status {
+        Some(Status::InUse) => (format!("  ✗ {line}"), theme.bad),
+        Some(Status::MayBeInUse) => (format!("  ▲ {line}"), theme.warn),
+        Some(Status::Unused) | None => (format!("  · {line}"), theme.dim),
+    };
+    impact::usage_lines(reply, used_max).into_iter().map(styled).collect()
+}
 
-    let mut lines = Vec::new();
-    for (sign, clauses, style) in [("✗", losses, theme.bad), ("+", gains, theme.good)] {
-        let clauses: Vec<String> = clauses.into_iter().flatten().collect();
-        if !clauses.is_empty() {
-            lines.push((format!("{sign} {}", clauses.join("; ")), style));
-        }
-    }
-    lines
+fn losses(impact: &Impact) -> Option<String> {
+    let affected = describe_affected(impact, "lose", |row| row.endpoints_lost, |row| row.lost);
+    sentence_of("✗", [affected, describe_places(impact, false)])
+}
+
+fn gains(impact: &Impact) -> Option<String> {
+    let affected = describe_affected(impact, "gain", |row| row.endpoints_gained, |row| row.gained);
+    sentence_of("+", [affected, describe_places(impact, true)])
+}
+
+fn sentence_of(sign: &str, clauses: [Option<String>; 2]) -> Option<String> {
+    let clauses: Vec<String> = clauses.into_iter().flatten().collect();
+    (!clauses.is_empty()).then(|| format!("{sign} {}", clauses.join("; ")))
 }
 
 /// `1 store opens`, or `3 tills stop working`; `None` if no place does.
@@ -267,7 +285,23 @@ pub fn warnings(theme: &Theme, warnings: &[String]) -> Vec<TextLine> {
 
 /// What each class of stores and of people gains and loses. The short form has the largest
 /// classes, losses first, and names only some rights.
-pub fn details(theme: &Theme, impact: &Impact, is_full: bool) -> Vec<TextLine> {
+pub fn details(theme: &Theme, reply: &PreviewReply, is_full: bool) -> Vec<TextLine> {
+    // Where the headline says which losses are in use, only those stand out.
+    let mut impact_theme = *theme;
+    if reply.usage.is_some() {
+        impact_theme.bad = theme.text;
+    }
+    let mut lines = impact_details(&impact_theme, &reply.impact, is_full);
+
+    let all_usage = usage(theme, reply, usize::MAX);
+    if is_full && all_usage != usage(theme, reply, HEADLINE_USED) {
+        lines.push(("usage of all losses:".to_owned(), theme.text));
+        lines.extend(all_usage);
+    }
+    lines
+}
+
+fn impact_details(theme: &Theme, impact: &Impact, is_full: bool) -> Vec<TextLine> {
     let limit = if is_full { usize::MAX } else { SHORT_ROWS };
     let mut lines = Vec::new();
 
@@ -344,15 +378,20 @@ fn store_lines(theme: &Theme, row: &ImpactRow, is_full: bool) -> Vec<TextLine> {
     // A suspended store keeps its group.
     let mut lines = vec![(row.heading().replace("→ no group:", "→ no access:"), theme.text)];
 
-    for (sign, verb, cells, style) in
-        [("-", "lose", &row.cells_lost, theme.bad), ("+", "gain", &row.cells_gained, theme.good)]
-    {
+    let gain_style = if row.is_open_after() { theme.warn } else { theme.good };
+    for (sign, verb, cells, parts, style) in [
+        ("-", "lose", &row.cells_lost, &row.parts_lost, theme.bad),
+        ("+", "gain", &row.cells_gained, &row.parts_gained, gain_style),
+    ] {
         for levels in [Levels::all(), Levels::W, Levels::R] {
             let names = cell_names(cells, levels);
             if !names.is_empty() {
                 let list = list_names(&names, names.len() as u64, is_full);
                 lines.push((format!("  {sign} {} {levels} on {list}", row.clause(verb)), style));
             }
+        }
+        for part in describe_parts(parts, is_full) {
+            lines.push((format!("  {sign} {} {part}", row.clause(verb)), style));
         }
     }
 
@@ -363,6 +402,19 @@ fn store_lines(theme: &Theme, row: &ImpactRow, is_full: bool) -> Vec<TextLine> {
         lines.push((format!("  affected stores: {stores}"), theme.dim));
     }
     lines
+}
+
+/// A text for each part. The short form has one for all of them.
+fn describe_parts(parts: &[ResourcePart], is_full: bool) -> Vec<String> {
+    if is_full || parts.len() < 2 {
+        return parts.iter().map(ToString::to_string).collect();
+    }
+
+    let mut parts = Vec::from_iter(parts);
+    parts.sort_by_key(|part| Reverse(part.endpoints));
+    let endpoints = counted(parts.iter().map(|part| part.endpoints).sum(), "endpoint");
+    let names = Vec::from_iter(parts.iter().map(|part| part.name()));
+    vec![format!("{endpoints} of {}", among(&names, names.len() as u64))]
 }
 
 fn cell_names(cells: &[(ResourceId, Class, Levels)], wanted: Levels) -> Vec<String> {

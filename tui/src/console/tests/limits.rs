@@ -88,7 +88,7 @@ fn a_denial_by_a_condition_is_explained_by_its_recorded_test() {
         ..Denial::default()
     });
     driver.press("6");
-    assert_shows(&driver, &["(condition_failed)"], &["scope_missing"]);
+    assert_shows(&driver, &["condition_failed"], &["scope_missing"]);
     driver.press("x");
     assert_shows(&driver, &["failed \"not their own\""], &["is missing"]);
 }

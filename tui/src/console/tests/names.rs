@@ -68,7 +68,10 @@ fn rights_and_denials_name_their_stores() {
     driver.size(200, 50);
 
     // A store that does not exist has only its code.
-    assert_shows(driver.press("6"), &["1 Norwich Church Street", "1 west-999"], &["store:"]);
+    driver.press("6 /").type_text("north-4").press("enter enter");
+    assert_shows(&driver, &["t1 Norwich Church Street"], &["store:"]);
+    driver.press("6 /").type_text("west-999").press("enter enter");
+    assert_shows(&driver, &["t1 west-999"], &["store:"]);
 
     driver.press("3 /").type_text("kit").press("enter Q");
     assert_shows(&driver, &["Norwich Church Street, Cardiff Church Street"], &["north-4,"]);

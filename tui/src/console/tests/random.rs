@@ -311,6 +311,13 @@ proptest! {
         run_from(driver, steps);
     }
 
+    #[test]
+    fn invariants_hold_under_random_keys_among_the_denials_of_a_trial(steps in proptest::collection::vec(step(), 1..60)) {
+        let mut driver = super::denials::with_omission();
+        driver.press("enter");
+        run_from(driver, steps);
+    }
+
     /// Starts with a staged change, so that the random keys reach confirmation dialogs.
     #[test]
     fn invariants_hold_under_random_keys_while_a_change_is_staged(steps in proptest::collection::vec(step(), 1..100), loss in any::<bool>()) {

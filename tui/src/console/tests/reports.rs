@@ -1,5 +1,5 @@
-//! Undo, the audit, denies and their remedies, the tree, narrowing, observing, conflicts: each test
-//! is one story.
+//! Undo, the audit, denies and their remedies, the tree, narrowing and conflicts: each test is one
+//! story.
 
 use bailiwick_policy::access::{Class, Levels, Narrow};
 use bailiwick_policy::command::Command;
@@ -240,12 +240,12 @@ fn a_denial_is_explained_and_its_fix_staged_previewed_and_committed() {
     driver.world.call_endpoint(ORG, "west-7/t2", "GET", "/v2/nothing", 2);
     driver.press("6");
     assert!(
-        driver.screen().contains("/v2/points/7/redeem") && driver.screen().contains("41"),
+        driver.screen().contains("/v2/points/{id}/redeem") && driver.screen().contains("41"),
         "{}",
         driver.screen()
     );
     driver.press("/").type_text("points").press("enter");
-    assert_eq!(denies::rows(&driver.model).len(), 1);
+    assert_eq!(denies::row_count(&driver.model), 1);
     driver.press("x");
     assert_eq!(
         (driver.model.view, driver.model.explain.question().subject.as_str()),
@@ -333,56 +333,6 @@ fn the_denials_screen_names_unresponsive_nodes() {
     driver.world.dead.set(vec![3]);
     driver.press("6");
     assert!(driver.screen().contains("no response from node 3"), "{}", driver.screen());
-}
-
-#[test]
-fn ag_33_observe_mode_is_toggled_for_stores_and_marks_would_be_denials() {
-    let mut driver = Driver::settled();
-    driver.press("2 /").type_text("group:=self-checkout").press("enter space space o p");
-    assert!(driver.screen().contains("observing"), "{}", driver.screen());
-    apply(&mut driver);
-    let sent = driver.sent.first().expect("it was sent");
-    assert!(
-        matches!(decode_command(&sent.command), Ok(Command::Allocate { observe: true, stores, .. }) if stores.len() == 2)
-    );
-    driver.press("2");
-    assert!(driver.screen().contains("observing"), "{}", driver.screen());
-    let store = driver.model.rows(STORES).first().map(|row| row.key()).expect("a store");
-    driver.world.call_endpoint(ORG, &format!("{store}/t1"), "POST", "/v2/customers", 3);
-    driver.press("6 enter");
-    let screen = driver.screen();
-    assert!(
-        screen.contains("permitted in observe mode")
-            && screen.contains("would deny: Write access required"),
-        "{screen}"
-    );
-    // Again, and it enforces.
-    driver.press("2 home o p");
-    apply(&mut driver);
-    let sent = driver.sent.last().expect("it was sent");
-    assert!(matches!(decode_command(&sent.command), Ok(Command::Allocate { observe: false, .. })));
-}
-
-#[test]
-fn ag_33_the_default_group_can_be_set_to_observe_mode() {
-    let mut driver = Driver::settled();
-    driver.press("4 /").type_text("pos").press("enter o p enter y");
-    let org = driver.world.org(ORG);
-    assert!(org.org.default_observe && org.org.default_group.is_some());
-    driver.press("4");
-    assert!(driver.screen().contains("★ observe"), "{}", driver.screen());
-}
-
-#[test]
-fn observe_mode_is_refused_for_a_store_that_inherits_its_group() {
-    let mut driver = Driver::settled();
-    driver.press("2 /").type_text("group:inherited").press("enter o");
-    assert!(driver.model.stage.edits.is_empty());
-    assert!(
-        driver.screen().contains("observe mode needs an explicit group"),
-        "{}",
-        driver.screen()
-    );
 }
 
 #[test]

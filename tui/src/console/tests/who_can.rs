@@ -169,8 +169,8 @@ fn a_past_denial_is_explained_at_its_revision_with_the_change_since() {
     driver.size(80, 24);
     let denied = driver.world.revision();
     driver.world.call_endpoint(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
-    driver.press("6");
-    assert_shows(&driver, &["s till:north-4/t1"], &[]);
+    driver.press("6 enter");
+    assert_shows(&driver, &["▸ till:north-4/t1"], &[]);
     driver.press("enter");
     assert_shows(&driver, &[&format!("✗ DENY at r{denied}"), "Suggested fixes"], &["Since then"]);
 
@@ -182,7 +182,7 @@ fn a_past_denial_is_explained_at_its_revision_with_the_change_since() {
         observe: false,
     });
     let since = format!("✓ permitted since r{}", driver.world.revision());
-    driver.press("6 enter");
+    driver.press("6 x");
     let shown = [&format!("✗ DENY at r{denied}"), &since, "allocate store:north-4, by"];
     assert_shows(&driver, &shown, &["Suggested fix"]);
 }

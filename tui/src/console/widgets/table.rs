@@ -55,11 +55,18 @@ pub struct Cell {
     pub style: Style,
     /// The value that the cell is sorted by, if that isn't its text.
     value: Option<u64>,
+    /// Whether a text that is too long loses its middle rather than its end.
+    keeps_end: bool,
 }
 
 impl Cell {
     pub fn new(text: impl Into<String>, style: Style) -> Self {
-        Self { text: text.into(), style, value: None }
+        Self { text: text.into(), style, value: None, keeps_end: false }
+    }
+
+    /// A method and a path. Paths differ mostly at their ends.
+    pub fn request(text: String) -> Self {
+        Self { keeps_end: true, ..Self::from(text) }
     }
 
     /// A text that sorts by a value, such as a date.
@@ -280,9 +287,32 @@ impl<'a> Table<'a> {
 
             let indent =
                 if column.right { slot_width.saturating_sub(width(&cell.text)) } else { 0 };
-            canvas.text((x + left + indent, y), slot_width - indent, &cell.text, cell.style);
+            let shortened =
+                cell.keeps_end.then(|| without_middle(&cell.text, slot_width)).flatten();
+            let text = shortened.as_deref().unwrap_or(&cell.text);
+            canvas.text((x + left + indent, y), slot_width - indent, text, cell.style);
         }
     }
+}
+
+/// Shortens a text to its first word and its end. Returns `None` if the text fits, or if there is
+/// no room for more than that word.
+fn without_middle(text: &str, columns: u16) -> Option<String> {
+    if width(text) <= columns {
+        return None;
+    }
+
+    let (first_word, rest) = text.split_once(' ')?;
+    let room = columns.checked_sub(width(first_word) + width(" …"))?;
+
+    let mut start = rest.len();
+    for (at, _) in rest.char_indices().rev() {
+        if width(rest.get(at..)?) > room {
+            break;
+        }
+        start = at;
+    }
+    Some(format!("{first_word} …{}", rest.get(start..)?))
 }
 
 /// Draws the sign of a row that is marked or has a staged change.
@@ -500,6 +530,14 @@ mod tests {
             text_of(&buffer).lines().nth(1).map(str::to_owned)
         };
         assert!((0..MEASURED_ROWS).all(|top| headings(top) == headings(0)));
+    }
+
+    #[test]
+    fn a_long_request_keeps_its_method_and_the_end_of_its_path() {
+        let request = "GET /v2/customers/{id}/coupons";
+        assert_eq!(without_middle(request, 18).as_deref(), Some("GET …/{id}/coupons"));
+        assert_eq!(without_middle("GET /v2/店舗/在庫", 10).as_deref(), Some("GET …/在庫"));
+        assert_eq!([without_middle(request, 30), without_middle(request, 4)], [None, None]);
     }
 
     #[test]

@@ -146,7 +146,11 @@ pub(super) async fn check_groups(
 pub(super) fn allocation(openings: &[Opening], org: &OrgCode) -> Option<Command> {
     let named = openings.iter().filter(|opening| opening.group.is_some());
     let rows: Vec<_> = named
-        .map(|it| AllocationRow { store: it.store.clone(), group: it.group.clone() })
+        .map(|it| AllocationRow {
+            store: it.store.clone(),
+            group: it.group.clone(),
+            trial: Field::Keep,
+        })
         .collect();
     (!rows.is_empty()).then(|| Command::PutAllocations { org: org.clone(), rows })
 }

@@ -22,7 +22,8 @@ use super::degrees;
 use super::notes::Notes;
 use crate::cell;
 use crate::import::recognising::columns::{
-    ALLOCATION_COLUMNS, Column, ENDPOINT_COLUMNS, STORE_COLUMNS, TILL_COLUMNS, TREE_COLUMNS,
+    ALLOCATION_COLUMNS, Column, ENDPOINT_COLUMNS, OBSERVING, STORE_COLUMNS, TILL_COLUMNS,
+    TREE_COLUMNS, TRIAL,
 };
 use crate::parse::{parse_scopes, parse_switch};
 
@@ -185,6 +186,8 @@ pub struct AllocationImport {
     pub row: AllocationRow,
     /// The group that the row names although it is marked as inheriting.
     pub inherited: Option<GroupRef>,
+    /// Whether the row says that the store is open, which no import can change.
+    pub is_open: Option<bool>,
 }
 
 impl Row for AllocationImport {
@@ -198,12 +201,16 @@ impl Row for AllocationImport {
         let store = cells.parse_required("store");
         let group = cells.short_text("access_group");
         let inherits = cells.parse_optional("via", parse_inherits);
+        let trial =
+            cells.parse_optional(TRIAL, |text| check_short(text).map(|()| GroupRef::from(text)));
+        let is_open = cells.parse_optional(OBSERVING, parse_switch);
 
         let store = store?;
         let group = group?.value().cloned().map(GroupRef);
         let inherits = inherits? == Field::To(true);
         let (group, inherited) = if inherits { (None, group) } else { (group, None) };
-        Some(Self { row: AllocationRow { store, group }, inherited })
+        let row = AllocationRow { store, group, trial: trial? };
+        Some(Self { row, inherited, is_open: is_open?.value().copied() })
     }
 
     fn key(cells: &Cells<'_>) -> Option<String> {
@@ -211,7 +218,12 @@ impl Row for AllocationImport {
     }
 
     fn conflicts_with(&self, other: &Self) -> Vec<&'static str> {
-        differing_columns([("access_group", self == other)])
+        let has_same_group = self.row.group == other.row.group && self.inherited == other.inherited;
+        differing_columns([
+            ("access_group", has_same_group),
+            (TRIAL, self.row.trial == other.row.trial),
+            (OBSERVING, self.is_open == other.is_open),
+        ])
     }
 }
 

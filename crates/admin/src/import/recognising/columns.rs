@@ -41,6 +41,8 @@ impl Column {
 
 // Columns of stores that other modules refer to.
 pub const ACCESS_GROUP: &str = "access_group";
+pub const TRIAL: &str = "trial";
+pub const OBSERVING: &str = "observing";
 pub const TILLS: &str = "tills";
 /// Many sheets have free text under a header such as `hours`, which must not be read.
 pub const WEEKLY_HOURS: &str = "hours.weekly";
@@ -96,6 +98,8 @@ pub const ALLOCATION_COLUMNS: &[Column] = &[
     Column { alias: Some("code"), ..required("store") },
     required("access_group"),
     optional("via"),
+    optional(TRIAL),
+    Column { alias: Some("observe"), ..optional(OBSERVING) },
 ];
 
 pub const ENDPOINT_COLUMNS: &[Column] = &[

@@ -32,8 +32,9 @@ impl Matrix {
             let parent = row.label.parent.as_deref().unwrap_or_default();
             let parent = section_names.get(parent).copied().unwrap_or(parent);
             let cells = self.columns.iter().map(|column| row.cells.get(&column.id));
-            let texts: Vec<String> =
-                cells.map(|cell| cell.map(|cell| describe(cell, id)).unwrap_or_default()).collect();
+            let texts: Vec<String> = cells
+                .map(|cell| cell.map(|cell| self.describe(cell, id)).unwrap_or_default())
+                .collect();
             let mut unwritten: Vec<&str> = texts.iter().map(String::as_str).collect();
             loop {
                 let parts = unwritten.iter_mut().map(take_part);
@@ -45,14 +46,18 @@ impl Matrix {
         }
         writer.into_inner().map_err(|error| csv::Error::from(error.into_error()).into())
     }
-}
 
-fn describe(cell: &Cell, row: &str) -> String {
-    let current = cell.value.describe(row);
-    match &cell.earlier {
-        None => current,
-        Some(earlier) if **earlier == cell.value => format!("{current} (endpoints changed)"),
-        Some(earlier) => format!("{current} (was: {})", earlier.describe(row)),
+    fn describe(&self, cell: &Cell, row: &str) -> String {
+        let mut current = cell.value.describe(row);
+        if let Some((uncalled, coverage)) = cell.uncalled.as_ref().zip(self.coverage.as_ref()) {
+            current = format!("{current} ({uncalled} since {})", coverage.since);
+        }
+
+        match &cell.earlier {
+            None => current,
+            Some(earlier) if **earlier == cell.value => format!("{current} (endpoints changed)"),
+            Some(earlier) => format!("{current} (was: {})", earlier.describe(row)),
+        }
     }
 }
 

@@ -22,6 +22,29 @@ pub struct Cell {
     /// In a comparison: the earlier value, if the cell or one of its children has changed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub earlier: Option<Box<Value>>,
+    /// If unused cells are marked: the part of the access that no recorded call needs.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub uncalled: Option<Uncalled>,
+}
+
+/// Access that no recorded call of the group's stores and applications needs.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, JsonSchema)]
+#[schemars(rename = "MatrixUncalled")]
+pub struct Uncalled {
+    #[serde(serialize_with = "serialize_access")]
+    #[schemars(with = "Vec<String>")]
+    pub access: Access,
+    /// `unused`, or `unrecorded` if the records have gaps, so that it may be in use.
+    pub verdict: &'static str,
+}
+
+impl fmt::Display for Uncalled {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.access {
+            Access::Levels(levels) => write!(f, "{levels} {}", self.verdict),
+            _endpoint => f.write_str(self.verdict),
+        }
+    }
 }
 
 /// What a column is granted in a row.
@@ -71,7 +94,7 @@ pub struct CellSource {
 impl From<MatrixCell> for Cell {
     fn from(cell: MatrixCell) -> Self {
         let earlier = cell.earlier.map(|earlier| Box::new(Value::from(*earlier)));
-        Self { value: cell.value.into(), earlier }
+        Self { value: cell.value.into(), earlier, uncalled: None }
     }
 }
 

@@ -29,6 +29,9 @@ pub fn table_row(record: &ItemRecord) -> Value {
         let kind = if key.retired { "retired follower key" } else { "follower key" };
         row.insert("kind".to_owned(), kind.into());
     }
+    if let Some(trial) = row.remove("effective_trial") {
+        row.insert("trial".to_owned(), trial);
+    }
     if let Some(link) = record.attached.link() {
         row.insert(MANAGED_BY.to_owned(), link.directory.as_str().into());
     }

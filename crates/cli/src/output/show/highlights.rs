@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use bailiwick_policy::ids::RuleId;
+use bailiwick_policy::ids::{GroupId, RuleId};
 use bailiwick_policy::impact::among;
 use bailiwick_policy::model::access_rule::RuleTerms;
 use bailiwick_policy::model::local_limits::written_changes;
@@ -13,6 +13,9 @@ use bailiwick_rpc::api::PreviewReply;
 
 /// The most lines, so that the warnings below them stay on the screen.
 const LINES_MAX: usize = 4;
+
+/// Shown in place of the empty impact of a trial.
+pub const TRIAL_IMPACT: &str = "nobody's access changes: what the trial would deny is only counted";
 
 /// Each line starts with `~`, `-` or `+`.
 pub fn highlights(reply: &PreviewReply) -> Vec<String> {
@@ -29,6 +32,23 @@ pub fn highlights(reply: &PreviewReply) -> Vec<String> {
         lines.push(format!("~ and {rest} more"));
     }
     lines
+}
+
+/// Whether all that a change does to access is to put a group on trial.
+pub fn only_starts_trial(reply: &PreviewReply) -> bool {
+    fn trial(object: Option<&Object>) -> Option<&GroupId> {
+        match object? {
+            Object::Store(store) => store.trial.as_ref(),
+            Object::Org(org) => org.default_trial.as_ref(),
+            _other => None,
+        }
+    }
+
+    let starts = |change: &Delta| {
+        let [had, has] = [&change.before, &change.after].map(|side| trial(side.as_ref()));
+        has.is_some() && has != had
+    };
+    reply.impact.is_none() && reply.changes.iter().any(starts)
 }
 
 fn limit_lines(change: &Delta) -> Vec<String> {

@@ -4,9 +4,10 @@ use std::sync::LazyLock;
 
 use bailiwick_policy::catalogue;
 use bailiwick_policy::entitlements::{Entitlement, What};
-use bailiwick_policy::impact::{Impact, PeopleRow, Relevance, counted};
+use bailiwick_policy::impact::{Impact, PeopleRow, Relevance, Status, counted};
 use bailiwick_policy::platform::Platform;
 use bailiwick_policy::report::limit::Limit;
+use bailiwick_rpc::api::PreviewReply;
 
 /// How many rights of a row are named.
 #[derive(Clone, Copy)]
@@ -29,6 +30,19 @@ pub(crate) fn lines(impact: &Impact) -> Vec<String> {
     }
     lines.extend(describe(Impact { places: impact.places.clone(), ..Impact::default() }));
     lines
+}
+
+/// Says whether the losses of a preview are in use, as `LossUsage::lines` does.
+pub fn usage_lines(reply: &PreviewReply, used_max: usize) -> Vec<(String, Option<Status>)> {
+    match &reply.usage {
+        Some(usage) => usage.lines(used_max),
+        None if reply.impact.takes_access() => {
+            let text = "any of the losses may be in use: the node is too old to tell, or the \
+                        change is too large";
+            vec![(text.to_owned(), Some(Status::MayBeInUse))]
+        }
+        None => Vec::new(),
+    }
 }
 
 /// A row's heading, and below it the losses and the gains.

@@ -26,6 +26,9 @@ pub(super) fn render(matrix: &Matrix, text: &mut Text) {
         let mut line = vec![format!("{indent}{}", row.label.title())];
         for column in &matrix.columns {
             line.push(match row.cells.get(&column.id) {
+                Some(cell @ Cell { uncalled: Some(uncalled), .. }) => {
+                    format!("{} ({uncalled})", cell_text(cell, row, &mut notes))
+                }
                 Some(cell) => cell_text(cell, row, &mut notes),
                 None => EMPTY.to_owned(),
             });

@@ -194,8 +194,8 @@ fn add_users(fake: &Fake, texts: &[String], codes: &[String]) {
     fake.given(Command::PutUsers { org: acme(), mode: PutMode::Import, rows: users.collect() });
 }
 
-/// Adds details that an export could lose: a membership with an end, a store that only observes,
-/// one under break-glass, and a suspended one.
+/// Adds details that an export could lose: a membership with an end, an open store, one under
+/// break-glass, and a suspended one.
 fn add_fragile_details(fake: &Fake, codes: &[String]) {
     let code = |n| nth_code(codes, n);
     let user = |n: usize| code(n).parse().expect("an id");
@@ -219,10 +219,13 @@ fn add_fragile_details(fake: &Fake, codes: &[String]) {
         rows: vec![AllocationRow {
             store: code(0).parse().expect("a code"),
             group: group("Instore"),
+            trial: Field::Keep,
         }],
     });
     for line in [
+        "access-group default clear".to_owned(),
         format!("store allocate --group Admin --store {} --observe", code(1)),
+        "access-group default set POS".to_owned(),
         format!("access-group break-glass {} --group Admin --for 2h --reason fire", code(2)),
         format!("store suspend {}", code(2)),
     ] {

@@ -12,7 +12,7 @@
 //!
 //! | To | The giver needs |
 //! |---|---|
-//! | change the access group of a store | *Access groups* Edit at that store |
+//! | change the access group or the trial of a store | *Access groups* Edit at that store |
 //! | change the default group, an application's group or a group's cells | the same, org-wide |
 //! | open an endpoint through an access group | the same, org-wide |
 //! | open an endpoint to users | access to the same calls before the plan |
@@ -318,8 +318,8 @@ impl<'a> Delegation<'a> {
     /// Checks a change of a store's access group. A new store may inherit the default group.
     fn store_excess(&self, store: &Store) -> Option<String> {
         let is_unchanged = match self.before.org.stores.get(&store.code) {
-            Some(old) => old.group == store.group && old.observe == store.observe,
-            None => store.group.is_none(),
+            Some(old) => old.has_same_groups(store),
+            None => store.group.is_none() && store.trial.is_none(),
         };
         if is_unchanged {
             return None;
@@ -329,7 +329,9 @@ impl<'a> Delegation<'a> {
 
     fn default_group_excess(&self, new: &Org) -> Option<String> {
         let old = &self.before.org.org;
-        if old.default_group == new.default_group && old.default_observe == new.default_observe {
+        if (&old.default_group, old.default_observe, &old.default_trial)
+            == (&new.default_group, new.default_observe, &new.default_trial)
+        {
             return None;
         }
         self.access_group_excess(new.default_group.as_ref(), &Place::Org)

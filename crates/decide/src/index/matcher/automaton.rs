@@ -43,10 +43,7 @@ struct Node<'a> {
 pub fn build<'a>(sources: impl Iterator<Item = Source<'a>>, budget: Budget) -> Matcher {
     let mut methods: Vec<Box<str>> = Vec::new();
     let endpoints: Vec<(&str, Accept)> = sources
-        .zip(0u32..)
-        .filter_map(|(source, endpoint)| {
-            Some((source.template, accept(source, endpoint, &mut methods)?))
-        })
+        .filter_map(|source| Some((source.template, accept(source, &mut methods)?)))
         .collect();
 
     // The general rules need one trie of the templates as they are, and one that ignores case.
@@ -76,9 +73,9 @@ pub fn build<'a>(sources: impl Iterator<Item = Source<'a>>, budget: Budget) -> M
     }
 }
 
-/// Converts the endpoint with a number. `None` if there are too many methods to number its own.
-fn accept(source: Source<'_>, endpoint: u32, methods: &mut Vec<Box<str>>) -> Option<Accept> {
-    let Target { cell, needed, route } = source.target;
+/// Converts an endpoint. `None` if there are too many methods to number its own.
+fn accept(source: Source<'_>, methods: &mut Vec<Box<str>>) -> Option<Accept> {
+    let Target { endpoint, cell, needed, route } = source.target;
     let by_suffix = !matches!(canonical_segments(source.template).last(), Some(Part::Literal(_)));
     let method = method_number(source.method, methods)?;
     Some(Accept { cell, route, endpoint, method, needed, by_suffix })

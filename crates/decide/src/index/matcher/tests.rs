@@ -85,6 +85,7 @@ fn path() -> impl Strategy<Value = String> {
 /// Returns a target whose cell identifies the row.
 fn target(at: usize) -> Target {
     Target {
+        endpoint: u32::try_from(at).unwrap(),
         cell: u32::try_from(at + 1).ok().and_then(NonZeroU32::new),
         needed: Levels::R,
         route: 0,

@@ -7,7 +7,7 @@ use crate::limits::SELECTOR_CHARS_MAX;
 use crate::name::{abbreviate, fold};
 use crate::report::list::GroupFilter;
 use crate::selector::pattern::Pattern;
-use crate::selector::{Condition, Field, SelectorError, Term};
+use crate::selector::{Condition, Field, SelectorError, Term, TrialFilter};
 
 /// The conditions of a selector for one kind of object.
 pub trait Grammar: Sized {
@@ -124,6 +124,7 @@ impl Grammar for Condition {
         let field = match fold(key).as_str() {
             "status" => return values.map(status).collect::<Result<_, _>>().map(Condition::Status),
             "group" => return values.map(group).collect::<Result<_, _>>().map(Condition::Group),
+            "trial" => return values.map(trial).collect::<Result<_, _>>().map(Condition::Trial),
             "code" => Field::Code,
             "store" => Field::Store,
             "name" => Field::Name,
@@ -207,6 +208,20 @@ fn group(value: &str) -> Result<GroupFilter, String> {
         Some(explicit) => id(explicit).map(GroupFilter::Explicit),
         None if value == "inherited" => Ok(GroupFilter::Inheriting),
         None => id(value).map(GroupFilter::Effective),
+    }
+}
+
+/// In double quotes, `open` is the ID or the name of a group.
+fn trial(value: &str) -> Result<TrialFilter, String> {
+    match value {
+        "*" => Ok(TrialFilter::Any),
+        "open" => Ok(TrialFilter::Open),
+        group => unquote(group).parse().map(TrialFilter::Group).map_err(|_| {
+            format!(
+                "invalid trial `{}`: expected the ID of an access group, `*` or `open`",
+                abbreviate(value)
+            )
+        }),
     }
 }
 

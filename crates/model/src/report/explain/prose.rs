@@ -19,12 +19,8 @@ pub fn asked(ask: Ask<'_>) -> String {
 
 /// Returns one sentence that says what permitted the request, or what was missing.
 pub fn sentence(explanation: &Explanation) -> String {
-    if let Some(denied) = explanation.would_deny {
-        return format!(
-            "permitted in observe mode: {}; with enforcement the request would be denied \
-             ({denied})",
-            short_cell(explanation)
-        );
+    if let Some(sentence) = observed(explanation) {
+        return sentence;
     }
     if may_come_from_grant(explanation.reason)
         && let Some(grant) = deciding(explanation)
@@ -32,6 +28,28 @@ pub fn sentence(explanation: &Explanation) -> String {
         return grant;
     }
     describe_reason(explanation)
+}
+
+/// Describes a permit that a trial would deny, or that may be due to the store being open (AG-33).
+fn observed(explanation: &Explanation) -> Option<String> {
+    let is_open =
+        explanation.steps.iter().any(|step| matches!(step, Step::Group { observe: true, .. }));
+
+    match (explanation.would_deny, explanation.has_trial()) {
+        (Some(denied), true) => Some(format!(
+            "permitted, but the trial would deny the request ({denied}): {}",
+            short_cell(explanation)
+        )),
+        (Some(denied), false) => Some(format!(
+            "permitted because the store is open: {}; with enforcement the request would be \
+             denied ({denied})",
+            short_cell(explanation)
+        )),
+        (None, true) if is_open => {
+            Some("the store is open, and the trial would permit the request too".to_owned())
+        }
+        (None, _) => None,
+    }
 }
 
 /// Whether one of the subject's grants can give this reason. Naming that grant says more than
@@ -268,7 +286,7 @@ fn deciding(explanation: &Explanation) -> Option<String> {
 
 fn permitted(explanation: &Explanation) -> String {
     let (mut group_text, mut cell_text) = (String::new(), String::new());
-    for step in &explanation.steps {
+    for step in explanation.steps.iter().take_while(|step| !matches!(step, Step::Trial { .. })) {
         if let Step::Group { name, via, .. } = step {
             group_text = match via {
                 Via::Explicit => format!("group `{name}` (allocated to the store)"),
@@ -299,10 +317,7 @@ fn unknown_endpoint(explanation: &Explanation) -> String {
 }
 
 fn short_cell(explanation: &Explanation) -> String {
-    let name = explanation
-        .steps
-        .iter()
-        .find_map(|step| if let Step::Group { name, .. } = step { Some(&**name) } else { None });
+    let name = explanation.denying_group().map(|(_, name)| name);
     if let Some(Miss::Narrowed { resource, class, endpoint, .. }) = &explanation.miss {
         return format!(
             "group `{}` limits {resource} ({class}) to some endpoints and excludes `{endpoint}`",
@@ -411,9 +426,10 @@ fn step(step: &Step) -> Option<(&'static str, String)> {
                 Via::Explicit => "allocated to the store",
                 Via::Default => "inherited from the organisation's default",
             };
-            let observe = if *observe { ", observing" } else { "" };
+            let observe = if *observe { ", open (not enforced)" } else { "" };
             Some(("group", format!("{name} ({kind}), {via}{observe}")))
         }
+        Step::Trial { name, .. } => Some(("trial", format!("{name}, which decides nothing"))),
         Step::Cell { resource, class, held, narrow, .. } => {
             let narrow = narrow.as_ref().map(|narrow| format!(", {narrow}")).unwrap_or_default();
             Some(("cell", format!("{resource} ({class}): {held}{narrow}")))

@@ -133,6 +133,7 @@ fn of_mutation(mutation: &Mutation) -> References {
         Mutation::MayAssign { request, .. } => {
             user_groups(request.targets.iter().chain([&request.group]))
         }
+        Mutation::EndTrial { request, .. } => access_groups([&request.group]),
         Mutation::Widen { org, request } => of_command(&request.assignment(org)),
         Mutation::Reassign { request: Reassignment::Transfer { kind, from, to, .. }, .. } => {
             let kind = kind_of(*kind);
@@ -170,7 +171,7 @@ fn of_command(command: &Command) -> References {
         | Command::ReactivateGroup { group, .. }
         | Command::BreakGlass { group, .. } => access_groups([group]),
         Command::PutAllocations { rows, .. } => {
-            access_groups(rows.iter().filter_map(|row| row.group.as_ref()))
+            access_groups(rows.iter().flat_map(|row| row.group.iter().chain(row.trial.value())))
         }
         Command::EditApplication { group, .. } => access_groups(group.value()),
         Command::RegisterApplication { group, roles, .. } => {

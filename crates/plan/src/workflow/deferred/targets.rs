@@ -67,6 +67,11 @@ impl Finder<'_> {
             Mutation::MayAssign { request, .. } => {
                 self.bundle(BundleKind::UserGroup, &request.group.0)
             }
+            Mutation::EndTrial { request, .. } => match &request.stores {
+                Some(stores) => self.stores(stores),
+                // The group stands for all the stores that try it.
+                None => self.bundle(BundleKind::AccessGroup, &request.group.0),
+            },
             // These cannot be scheduled.
             Mutation::Revert { .. }
             | Mutation::Propose { .. }

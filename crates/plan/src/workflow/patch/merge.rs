@@ -58,6 +58,35 @@ pub(super) fn object(versions: Versions<&Object>) -> Result<Object, Conflict> {
     }
 }
 
+/// Takes the groups of a merged store or org from the new plan, if the merge would open it. The
+/// stored difference may come from a time when observing opened a store, or when it had no group.
+pub(super) fn without_opening(merged: Object, replanned: &Delta) -> Object {
+    match (&merged, &replanned.before, &replanned.after) {
+        (Object::Store(store), Some(Object::Store(old)), Some(Object::Store(new)))
+            if store.observe && (&store.group, true) != (&old.group, old.observe) =>
+        {
+            Object::Store(Arc::new(Store {
+                group: new.group.clone(),
+                observe: new.observe,
+                trial: new.trial.clone(),
+                ..Store::clone(store)
+            }))
+        }
+        (Object::Org(org), Some(Object::Org(old)), Some(Object::Org(new)))
+            if org.default_observe
+                && (&org.default_group, true) != (&old.default_group, old.default_observe) =>
+        {
+            Object::Org(Arc::new(Org {
+                default_group: new.default_group.clone(),
+                default_observe: new.default_observe,
+                default_trial: new.default_trial.clone(),
+                ..Org::clone(org)
+            }))
+        }
+        _other => merged,
+    }
+}
+
 /// Whether a proposed access group and observe mode apply. A change of the mode alone was meant for
 /// the group that was allocated then.
 pub(super) fn applies_allocation(versions: Versions<(&Option<GroupId>, bool)>) -> bool {
@@ -138,10 +167,25 @@ fn allocation(versions: Versions<(&Option<GroupId>, bool)>) -> (Option<GroupId>,
     (group.clone(), observe)
 }
 
+/// Merges a trial. Ending one does not end another that has replaced it since, and a trial ends
+/// where its group is allocated.
+fn trial(
+    trials: Versions<&Option<GroupId>>,
+    allocations: Versions<(&Option<GroupId>, bool)>,
+) -> Option<GroupId> {
+    let Versions { base, wanted, current } = trials;
+    let applies = base != wanted && (wanted.is_some() || current == base);
+    let merged = if applies { wanted } else { current };
+
+    let is_allocated = applies_allocation(allocations) && allocations.wanted.0 == merged;
+    merged.clone().filter(|_| !is_allocated)
+}
+
 fn org(orgs: Versions<&Org>) -> Result<Org, Conflict> {
-    let (default_group, default_observe) =
-        allocation(orgs.map(|it| (&it.default_group, it.default_observe)));
-    Ok(Org { default_group, default_observe, ..orgs.current.clone() })
+    let allocations = orgs.map(|it| (&it.default_group, it.default_observe));
+    let (default_group, default_observe) = allocation(allocations);
+    let default_trial = trial(orgs.map(|it| &it.default_trial), allocations);
+    Ok(Org { default_group, default_observe, default_trial, ..orgs.current.clone() })
 }
 
 fn zone(zones: Versions<&Zone>) -> Result<Zone, Conflict> {
@@ -165,7 +209,8 @@ fn concept(concepts: Versions<&Concept>) -> Result<Concept, Conflict> {
 fn store(stores: Versions<&Store>) -> Result<Store, Conflict> {
     let blank = StoreDetails::default();
     let details = store_details(stores.map(|it| it.details.as_deref().unwrap_or(&blank)));
-    let (group, observe) = allocation(stores.map(|it| (&it.group, it.observe)));
+    let allocations = stores.map(|it| (&it.group, it.observe));
+    let (group, observe) = allocation(allocations);
     Ok(Store {
         name: stores.value(|it| &it.name),
         zone: stores.value(|it| &it.zone),
@@ -174,6 +219,7 @@ fn store(stores: Versions<&Store>) -> Result<Store, Conflict> {
         details: (details != blank).then(|| Arc::new(details)),
         group,
         observe,
+        trial: trial(stores.map(|it| &it.trial), allocations),
         ..stores.current.clone()
     })
 }

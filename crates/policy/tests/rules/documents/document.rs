@@ -52,6 +52,15 @@ pub fn bare(of: &State) -> World {
     world
 }
 
+/// Enforces every group, because a file cannot open a store (AG-33).
+fn close_open_stores(state: &mut State) {
+    let org = acme(state).clone();
+    state.put(&Object::Org(Org { default_observe: false, ..Org::clone(&org.org) }.into()));
+    for store in org.stores.values() {
+        state.put(&Object::Store(Store { observe: false, ..Store::clone(store) }.into()));
+    }
+}
+
 proptest! {
     /// An org's document creates the same org in a bare cluster, whatever commands the org came
     /// from.
@@ -61,6 +70,7 @@ proptest! {
         for step in &steps {
             play(&mut lived, step);
         }
+        close_open_stores(&mut lived.state);
         let document = Document::from_org(acme(&lived.state));
         let mut fresh = bare(&lived.state);
         let command = difference(&fresh.state, &document, true);

@@ -414,6 +414,7 @@ fn ag_40_a_list_of_allocations_from_an_emergency_doesnt_make_it_last() {
             .map(|store| AllocationRow {
                 store: store.code.clone(),
                 group: store.group.clone().map(Into::into),
+                trial: Field::Keep,
             })
             .collect()
     };
@@ -424,7 +425,8 @@ fn ag_40_a_list_of_allocations_from_an_emergency_doesnt_make_it_last() {
     }
     assert_eq!(content(&after_break_glass(&world).state), content(&ended.state));
     // An allocation of another group ends break-glass.
-    let row = AllocationRow { store: id("north-1"), group: Some("Instore".into()) };
+    let row =
+        AllocationRow { store: id("north-1"), group: Some("Instore".into()), trial: Field::Keep };
     world.ok(Command::PutAllocations { org: id("acme"), rows: vec![row] });
     assert_eq!(after_break_glass(&world).store("north-1").group, Some(id("Instore")));
 }

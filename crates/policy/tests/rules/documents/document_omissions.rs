@@ -18,13 +18,8 @@ use crate::documents::document::{acme, bare, content, difference};
 pub fn during_break_glass() -> World {
     let mut world = World::acme();
     world.ok(create_group("Kiosk", &[("Customer", "R")]));
-    world.ok(Command::Allocate {
-        org: id("acme"),
-        stores: vec![id("north-1")],
-        tills: Vec::new(),
-        group: Some("Kiosk".into()),
-        observe: true,
-    });
+    world.ok(allocate(&["north-1"], Some("Kiosk")));
+    world.leave_open(&store_id("north-1"));
     break_glass_for_an_hour(&mut world);
     world
 }
@@ -73,12 +68,18 @@ fn a_document_has_what_lies_beneath_break_glass() {
         (Some(&id("kiosk")), true)
     );
     assert_eq!(document.stores["south-1"].group, None);
-    let ended = after_break_glass(&world);
+    let mut ended = after_break_glass(&world);
     assert_eq!(
         Document::from_org(acme(&ended.state)),
         document,
         "while it runs and when it has ended"
     );
+
+    // A file cannot open a store.
+    let mut document = document;
+    document.stores.get_mut("north-1").expect("a store").observe = false;
+    ended.ok(allocate(&["north-1"], Some("Kiosk")));
+
     let mut fresh = bare(&world.state);
     let command = difference(&fresh.state, &document, true);
     fresh.ok(command);

@@ -10,7 +10,7 @@ use bailiwick_fixtures::proposals::{approve, decline, propose, require_approval,
 use bailiwick_fixtures::schedules::HOUR;
 use bailiwick_fixtures::world::*;
 use bailiwick_fixtures::{
-    app, group_sets, issuers, labels, reassignment, schedules, sign_ins, temporary_places,
+    app, group_sets, issuers, labels, reassignment, schedules, sign_ins, temporary_places, trials,
 };
 use bailiwick_policy::action_table::{Row, Table};
 use bailiwick_policy::audit_retention::Floor;
@@ -30,11 +30,12 @@ use bailiwick_policy::reassignment::Transferable;
 use bailiwick_policy::report::reviews::{ItemFilter, review_page};
 use bailiwick_policy::review::{ReviewCommand, SeenRight, Verdict};
 use bailiwick_policy::schedule::{Failure, Schedule, ScheduleCommand, ScheduleId, ScheduleStatus};
+use bailiwick_policy::trial::TrialEnd;
 use bailiwick_testkit::random::SeededRng;
 
 use super::user_of;
 use crate::documents::document;
-use crate::histories::{GROUPS, PLACES, SETS, USERS, at, bounds, draw_command, pick, verb};
+use crate::histories::{GROUPS, PLACES, SETS, STORES, USERS, at, bounds, draw_command, pick, verb};
 use crate::{directory_histories, erasure};
 
 /// The names that user groups pass around.
@@ -84,6 +85,7 @@ generators! {
     Hours: 3, |draw| draw.by_person(Draw::hours);
     PlaceMembers: 5, |draw| draw.by_person(Draw::loan);
     MayAssign: 2, |draw| draw.by_person(Draw::may_assign);
+    EndTrial: 4, |draw| draw.by_person(Draw::trial);
     Schedule: 8, |draw| draw.by_person(Draw::schedule);
     CancelSchedule: 4, |draw| draw.by_person(|it| schedules::cancel(it.pending_schedule().0));
     RunSchedule: 3, |draw| draw.run();
@@ -162,6 +164,18 @@ impl Draw<'_> {
         let removed = Vec::from_iter(USERS.into_iter().filter(|it| !org.users.contains_key(*it)));
         let user = self.rng.choose(&removed).copied().unwrap_or("nobody");
         Mutation::ReadmitUser { org: id("acme"), identifier: user.into() }.into_command()
+    }
+
+    /// Starts a trial, or ends the one that may be running.
+    fn trial(&mut self) -> Command {
+        let store = [pick(self.rng, &STORES)];
+        if self.world.acme_state().on_trial.is_empty() || self.rng.one_in(4) {
+            return trials::observe(&store, "Instore");
+        }
+
+        let end = if self.rng.one_in(2) { TrialEnd::Enforce } else { TrialEnd::Drop };
+        let stores: &[&str] = if self.rng.one_in(2) { &store } else { &[] };
+        trials::end_trial(end, "Instore", stores)
     }
 
     fn leaver(&mut self) -> &'static str {

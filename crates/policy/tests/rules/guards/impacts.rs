@@ -1,10 +1,14 @@
 //! Finds a changed decision in an impact, as its reader would: by subject, right and place.
 
+use bailiwick_fixtures::people::people;
+use bailiwick_fixtures::world::*;
 use bailiwick_policy::action_table::Table;
+use bailiwick_policy::command::{EndpointRow, Field, PutMode, StoreRow};
 use bailiwick_policy::entitlements::{Entitlement, What};
-use bailiwick_policy::ids::EntityId;
+use bailiwick_policy::ids::{EntityId, Tick};
 use bailiwick_policy::impact::{Impact, PeopleRow};
 use bailiwick_policy::place::Place;
+use bailiwick_policy::preview::preview;
 use bailiwick_policy::state::OrgState;
 
 use crate::administrators::contains;
@@ -64,8 +68,24 @@ impl Change<'_> {
     }
 
     fn follows_from(&self, right: &Entitlement, org: &OrgState) -> bool {
-        contains(org, &right.place, &self.store) && answers(&right.what, self.question, org)
+        // At a store that moves, an impact names scopes and permissions, but not their endpoints.
+        let admits_call = right.place == self.store && admits(&right.what, self.question, org);
+        admits_call
+            || (contains(org, &right.place, &self.store)
+                && answers(&right.what, self.question, org))
     }
+}
+
+/// Whether a right is a scope or a permission that the endpoint of a call lists.
+fn admits(right: &What, question: Question, org: &OrgState) -> bool {
+    let Question::Call(method, path) = question else { return false };
+    let called = org.endpoints.values().filter(|it| matches_call(it.id.as_str(), method, path));
+
+    called.filter_map(|endpoint| endpoint.routes.as_ref()).any(|routes| match right {
+        What::Scope(scope, ..) => routes.scopes.contains(scope),
+        What::Permission(permission) => routes.permissions.contains(permission),
+        _another_kind => false,
+    })
 }
 
 /// Whether a right is the one that a question asks about.
@@ -106,4 +126,25 @@ fn matches_call(endpoint: &str, method: &str, path: &str) -> bool {
 
     expected.len() == actual.len()
         && expected.iter().zip(&actual).all(|(part, segment)| *part == "{}" || part == segment)
+}
+
+#[test]
+fn the_permission_gained_at_a_moved_store_stands_for_its_endpoints() {
+    let mut world = people();
+    let permissions = Field::To(vec![id("Member Care/Customer Profile:edit")]);
+    let endpoint = EndpointRow { permissions, ..endpoint_row("PUT", "/v2/stores/config", "") };
+    world.ok(put_endpoints(PutMode::Import, vec![endpoint]));
+
+    let row = StoreRow { zone: Field::To(id("North")), ..StoreRow::new(id("south-1")) };
+    let moving = [put_stores(PutMode::Edit, vec![row])];
+    let impact = preview(&world.state, &operator(), &moving, Tick(world.now), true).impact;
+
+    let mention = |method, path| {
+        let question = Question::Call(method, path);
+        let gain =
+            Change { subject: "user:nor", question, store: id("store:south-1"), is_gain: true };
+        gain.mention_in(&impact, world.acme_state())
+    };
+    assert_eq!(mention("PUT", "/v2/stores/config"), Mention::Named);
+    assert!(mention("GET", "/v2/webhooks") < Mention::Named);
 }

@@ -4,6 +4,7 @@ use bailiwick_fixtures::issuers::issuer;
 use bailiwick_fixtures::people::*;
 use bailiwick_fixtures::proposals::{approve, propose, two_owners};
 use bailiwick_fixtures::schedules::{HOUR, at, run};
+use bailiwick_fixtures::trials::{end_trial, observe, observe_default};
 use bailiwick_fixtures::world::*;
 use bailiwick_policy::access::{Class, Grant, Narrow};
 use bailiwick_policy::authority::visibility::visible;
@@ -15,6 +16,7 @@ use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::place::Bounds;
 use bailiwick_policy::preview::{effective_command, preview};
 use bailiwick_policy::schedule::ScheduleId;
+use bailiwick_policy::trial::TrialEnd;
 
 const GET: &str = "GET /v2/customers";
 const POST: &str = "POST /v2/customers";
@@ -100,11 +102,6 @@ fn profile(last: &str, mobile: &str) -> Command {
     let profile =
         Profile { last: Some(last.into()), mobile: Some(mobile.into()), ..Profile::default() };
     edit_user(UserRow { profile: Some(profile), ..sam() })
-}
-
-fn observed(store: &str, group: &str) -> Command {
-    let (stores, group) = (ids(&[store]), Some(group.into()));
-    Command::Allocate { org: id("acme"), stores, tills: Vec::new(), group, observe: true }
 }
 
 #[test]
@@ -264,12 +261,31 @@ fn a_store_row_keeps_the_fields_that_it_only_repeats() {
 }
 
 #[test]
-fn observe_mode_does_not_restore_a_replaced_group() {
-    let setup = [allocate(&["north-1"], Some("Admin"))];
-    assert_no_effect(&setup, observed("north-1", "Admin"), allocate(&["north-1"], Some("Kiosk")));
-    let observing =
-        Command::SetDefault { org: id("acme"), group: Some("Admin".into()), observe: true };
-    assert_no_effect(&[default(Some("Admin"))], observing, default(Some("POS")));
+fn a_trial_does_not_restore_a_replaced_group() {
+    let trial = observe(&["north-1"], "Kiosk");
+    assert_merges(&[], trial.clone(), allocate(&["north-1"], Some("Admin")), trial);
+    assert_merges(&[], observe_default("Kiosk"), default(Some("Admin")), observe_default("Kiosk"));
+}
+
+#[test]
+fn the_end_of_a_trial_leaves_a_later_trial_alone() {
+    let setup = [observe(&["north-1"], "Kiosk")];
+    let later = || observe(&["north-1"], "Instore");
+    assert_no_effect(&setup, end_trial(TrialEnd::Enforce, "Kiosk", &[]), later());
+    assert_no_effect(&setup, end_trial(TrialEnd::Drop, "Kiosk", &[]), later());
+
+    let allocation = allocate(&["north-1"], Some("Kiosk"));
+    assert_merges(&setup, allocation.clone(), later(), allocation);
+}
+
+#[test]
+fn an_enforcement_omits_stores_that_have_joined_the_trial_since() {
+    assert_merges(
+        &[observe(&["north-1"], "Kiosk")],
+        end_trial(TrialEnd::Enforce, "Kiosk", &[]),
+        observe(&["north-2"], "Kiosk"),
+        allocate(&["north-1"], Some("Kiosk")),
+    );
 }
 
 #[test]

@@ -256,13 +256,8 @@ fn a_tick_never_passes_the_time_of_its_entry_nor_goes_back() {
 #[test]
 fn break_glass_goes_back_by_itself() {
     let mut world = World::acme();
-    world.ok(Command::Allocate {
-        org: id("acme"),
-        stores: vec![id("north-1")],
-        tills: Vec::new(),
-        group: Some("Instore".into()),
-        observe: true,
-    });
+    world.ok(allocate(&["north-1"], Some("Instore")));
+    world.leave_open(&store_id("north-1"));
     let before = content(&world.state);
     let row = broken(&mut world, &["north-1", "south-1"], "Admin", HOUR).row.expect("a row");
     // Break-glass has its own command name in the audit, and its reason.
@@ -341,7 +336,11 @@ fn break_glass_doesnt_take_back_what_was_allocated_meanwhile() {
         allocate(&["north-1"], Some("Instore")),
         Command::PutAllocations {
             org: id("acme"),
-            rows: vec![AllocationRow { store: id("north-1"), group: Some("Instore".into()) }],
+            rows: vec![AllocationRow {
+                store: id("north-1"),
+                group: Some("Instore".into()),
+                trial: Field::Keep,
+            }],
         },
     ] {
         let mut world = World::acme();

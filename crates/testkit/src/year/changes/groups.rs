@@ -1,9 +1,10 @@
 //! Access groups: made, edited, narrowed, allocated; the default; break-glass.
 
 use bailiwick_policy::access::{Class, Grant, Levels, Narrow};
-use bailiwick_policy::command::{AllocationRow, Command, GroupRef};
+use bailiwick_policy::command::{AllocationRow, Command, Field, GroupRef};
 use bailiwick_policy::ids::EndpointId;
 use bailiwick_policy::object::GroupKind;
+use bailiwick_policy::trial::{EndTrial, TrialEnd};
 
 use super::super::retailer::{cells, id};
 use super::Draw;
@@ -31,11 +32,17 @@ pub fn allocate(draw: &mut Draw<'_>) -> Option<Command> {
     })
 }
 
+pub fn end_trial(draw: &mut Draw<'_>) -> Option<Command> {
+    let group = some(draw)?;
+    let end = if draw.rng.one_in(2) { TrialEnd::Enforce } else { TrialEnd::Drop };
+    Some(EndTrial { group, end, stores: None }.into_command(&draw.org()))
+}
+
 pub fn allocate_by_rows(draw: &mut Draw<'_>) -> Option<Command> {
     let rows = draw
         .stores(8)
         .into_iter()
-        .map(|store| AllocationRow { group: some(draw), store })
+        .map(|store| AllocationRow { group: some(draw), store, trial: Field::Keep })
         .collect();
     Some(Command::PutAllocations { org: draw.org(), rows })
 }

@@ -45,6 +45,7 @@ type Make = fn(&mut Draw<'_>) -> Option<Command>;
 pub const KINDS: &[(usize, Make)] = &[
     (12, groups::allocate),
     (4, groups::allocate_by_rows),
+    (2, groups::end_trial),
     (6, groups::edit),
     (3, groups::narrow),
     (3, groups::create),

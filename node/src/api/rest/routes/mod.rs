@@ -64,6 +64,8 @@ pub fn register(api: &mut Api) {
     decisions::register(api);
     access_reports::register(api);
     org_reports::register(api);
+    reports::calls::register(api);
+    reports::suggestions::register(api);
     matrices::register(api);
     audit::register(api);
     events::register(api);

@@ -1,5 +1,6 @@
 //! Organisations, and their default access groups.
 
+use bailiwick_policy::codec::Compound;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{GroupId, ObjectId, OrgCode, UserId};
 use bailiwick_policy::name::Name;
@@ -7,8 +8,7 @@ use bailiwick_policy::report::list::{Item, List};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::places::allocations::Allocation;
-use super::places::stores::changed_allocation;
+use super::places::reallocation::{Allocation, AllocationBody, Reallocation};
 use crate::api::rest::{
     Api, Call, Created, Deleted, Editable, Edits, Json, Kind, Metadata, NoFilter, Patch, Problem,
     Reading, Shown, Tagged, Target, Update, Valid, Write, Written,
@@ -43,8 +43,12 @@ struct Organisation {
     active: bool,
     /// The ID of the access group that stores inherit.
     default_group: Option<Valid<GroupId>>,
-    /// Whether calls that the default group would deny are permitted and marked.
+    /// Whether the stores that inherit are open: calls that the default group would deny are
+    /// permitted and marked.
     default_observe: bool,
+    /// The ID of the access group on trial as the default, if there is one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    default_trial: Option<Valid<GroupId>>,
     #[serde(flatten)]
     metadata: Metadata,
 }
@@ -72,8 +76,12 @@ struct OrgBody {
     /// The ID of the access group that stores inherit. If omitted, this is unchanged.
     #[serde(default)]
     default_group: Patch<Valid<GroupId>>,
-    /// Permits and marks what the default group would deny. If omitted, this is unchanged.
+    /// True puts `default_group` on trial instead of setting it, or opens the inheriting stores if
+    /// there is no default. False closes them. If omitted, this is unchanged.
     default_observe: Option<bool>,
+    /// The ID of an access group to put on trial, or null for none. If omitted, this is unchanged.
+    #[serde(default)]
+    default_trial: Patch<Valid<GroupId>>,
 }
 
 impl Kind for Orgs {
@@ -108,6 +116,7 @@ impl Kind for Orgs {
             active: org.active,
             default_group: org.default_group.clone().map(Valid),
             default_observe: org.default_observe,
+            default_trial: org.default_trial.clone().map(Valid),
             metadata: (&org.meta).into(),
         })
     }
@@ -127,11 +136,14 @@ impl Editable for Orgs {
             return Err(Problem::not_found(org));
         };
         edits.push_if(name != current.name, Command::EditOrg { org: org.clone(), name });
-        let default = (current.default_group.clone(), current.default_observe);
-        let wanted = changed_allocation(default, body.default_group, body.default_observe);
-        if let Some((group, observe)) = wanted {
-            edits.push(Command::SetDefault { org: org.clone(), group, observe });
+
+        let default = Allocation::from(current.as_ref());
+        let reallocation =
+            default.changed_to(body.default_group, body.default_observe, body.default_trial);
+        for command in reallocation.of_default(&org, "default_trial")? {
+            edits.push(command);
         }
+
         edits.set_active(&ObjectId::Org(org), current.active, body.active);
         Ok(())
     }
@@ -139,7 +151,7 @@ impl Editable for Orgs {
 
 fn default_of(entry: &Entry) -> Option<Allocation> {
     let Item::Org { org, .. } = &entry.item else { return None };
-    Some(Allocation { group: org.default_group.clone().map(Valid), observe: org.default_observe })
+    Some(org.as_ref().into())
 }
 
 async fn create(
@@ -168,10 +180,10 @@ async fn set_default(
     _: Call,
     target: Target<Orgs>,
     update: Update,
-    Json(body): Json<Allocation>,
+    Json(body): Json<AllocationBody>,
 ) -> Result<Written<Allocation>, Problem> {
-    let group = body.group.map(|id| id.0.into());
-    let command = Command::SetDefault { org: target.org, group, observe: body.observe };
+    let commands = Reallocation::from(body).of_default(&target.org, "trial")?;
+    let command = Compound { org: target.org, commands, attachments: Vec::new() }.into_command();
     let submitted = update.act(&target.id, command).await?;
     Ok(submitted.written(|applied| Shown::object(applied, &target.id, default_of)))
 }

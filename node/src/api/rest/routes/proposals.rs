@@ -1,6 +1,6 @@
 //! Changes that wait for a second person's approval.
 
-use bailiwick_admin::results::change::{ChangeRecord, ImpactReport, RiskReport};
+use bailiwick_admin::results::change::{ChangeRecord, ImpactReport, LossUsageReport, RiskReport};
 use bailiwick_admin::results::object::ProposalRecord;
 use bailiwick_admin::results::schedules::BasisRecord;
 use bailiwick_policy::command::Command;
@@ -52,6 +52,8 @@ struct ProposalDetails {
     impact: ImpactReport,
     /// Null if the approval would be rejected, or if the caller may not see its effect.
     risk: Option<RiskReport>,
+    /// Whether the losses are in use. Null if nobody loses access.
+    usage: Option<LossUsageReport>,
     /// The `expect` of the approval. Null if the caller cannot approve the proposal.
     digest: Option<String>,
     /// What the proposal was planned for. Null for a request whose effect the caller may not see.
@@ -112,6 +114,7 @@ async fn get(
         digest,
         warnings,
         risk,
+        usage,
         ..
     } = reply.preview;
     let details = ProposalDetails {
@@ -122,6 +125,7 @@ async fn get(
         changes_total,
         impact: (&impact).into(),
         risk: risk.as_ref().map(Into::into),
+        usage: usage.as_deref().map(Into::into),
         digest: reply.refusal.is_none().then_some(digest),
         planned: reply.basis.map(Into::into),
         warnings,

@@ -1,6 +1,6 @@
 //! Changes that run at a later time.
 
-use bailiwick_admin::results::change::{ChangeRecord, ImpactReport, RiskReport};
+use bailiwick_admin::results::change::{ChangeRecord, ImpactReport, LossUsageReport, RiskReport};
 use bailiwick_admin::results::schedules::{BasisRecord, ScheduleRecord};
 use bailiwick_policy::object::RecordId;
 use bailiwick_policy::schedule::{ScheduleCommand, ScheduleId, ScheduleStatus};
@@ -70,6 +70,8 @@ struct SchedulePreview {
     changes_total: u64,
     impact: ImpactReport,
     risk: Option<RiskReport>,
+    /// Whether the losses are in use. Null if nobody loses access.
+    usage: Option<LossUsageReport>,
     warnings: Vec<String>,
 }
 
@@ -98,6 +100,7 @@ impl From<PreviewReply> for SchedulePreview {
             changes_total: reply.changes_total,
             impact: (&reply.impact).into(),
             risk: reply.risk.as_ref().map(Into::into),
+            usage: reply.usage.as_deref().map(Into::into),
             warnings: reply.warnings,
         }
     }

@@ -24,7 +24,7 @@ async fn every_kind_returns_what_was_written_and_accepts_it_back() {
     let node = Node::new().await;
     let store = json!({
         "code": "s1", "name": "One", "zone": "North", "concept": "Outlet", "active": false,
-        "group": "POS", "observe": true, "external_ids": ["b", "a"], "latitude": "-1.5",
+        "group": "POS", "trial": "Instore", "external_ids": ["b", "a"], "latitude": "-1.5",
         "longitude": "170", "time_zone": "Europe/Oslo", "language": "nb", "currency": "NOK",
     });
     let mut paths = Vec::new();
@@ -75,17 +75,18 @@ async fn a_body_is_applied_atomically() {
 async fn put_clears_omitted_details_but_not_access_and_patch_clears_with_null() {
     let node = with_stores(&["s1"]).await;
     let full = json!({
-        "group": "POS", "observe": true, "active": false, "currency": "NOK", "external_ids": ["a"],
+        "group": "POS", "trial": "Instore", "active": false, "currency": "NOK",
+        "external_ids": ["a"],
     });
     node.send("PATCH stores/s1", full.clone()).await.expect(200);
     let put = node.send("PUT stores/s1", json!({"name": "One"})).await.json;
     assert_has(&put, &json!({"currency": null, "external_ids": []}));
-    assert_has(&put, &json!({"group": "POS", "observe": true, "active": false}));
+    assert_has(&put, &json!({"group": "POS", "trial": "Instore", "active": false}));
 
     node.send("PATCH stores/s1", full).await.expect(200);
-    let nulls = json!({"group": null, "external_ids": null});
+    let nulls = json!({"group": null, "trial": null, "external_ids": null});
     let patched = node.send("PATCH stores/s1", nulls).await.json;
-    assert_has(&patched, &json!({"group": null, "observe": false, "external_ids": []}));
+    assert_has(&patched, &json!({"group": null, "trial": null, "external_ids": []}));
     assert_has(&patched, &json!({"name": "One", "currency": "NOK", "active": false}));
 
     node.send("PATCH stores/s1", json!({"name": null})).await.invalid("name");
@@ -126,7 +127,7 @@ async fn lists_are_paged_and_filtered() {
 async fn allocations_and_the_default_are_sub_resources() {
     let node = with_stores(&["s1"]).await;
     for path in ["stores/s1/access-group", "default-access-group"] {
-        let body = json!({"group": "POS", "observe": true});
+        let body = json!({"group": "POS", "observe": false});
         assert_eq!(node.send(&format!("PUT {path}"), body.clone()).await.json, body);
         assert_eq!(node.call(&format!("GET {path}")).await.json, body);
         let cleared = node.call(&format!("DELETE {path}")).await.expect(204);
@@ -139,13 +140,62 @@ async fn allocations_and_the_default_are_sub_resources() {
 }
 
 #[tokio::test]
+async fn ag_33_a_trial_leaves_the_allocation_alone() {
+    let node = with_stores(&["s1"]).await;
+    for path in ["stores/s1/access-group", "default-access-group"] {
+        let put = async |body: Value| node.send(&format!("PUT {path}"), body).await;
+        let enforced = json!({"group": "POS", "observe": false});
+        let on_trial = json!({"group": "POS", "observe": false, "trial": "Instore"});
+        put(enforced.clone()).await.expect(200);
+
+        assert_eq!(put(json!({"group": "Instore", "observe": true})).await.json, on_trial);
+        assert_eq!(put(enforced.clone()).await.json, on_trial);
+        assert_eq!(put(json!({"group": "POS", "trial": null})).await.json, enforced);
+        assert_eq!(put(on_trial.clone()).await.json, on_trial);
+        put(json!({"group": "Admin", "observe": true, "trial": "POS"})).await.invalid("trial");
+    }
+
+    let patched = node.send("PATCH stores/s1", json!({"group": "Admin", "observe": true})).await;
+    assert_has(&patched.json, &json!({"group": "POS", "observe": false, "trial": "Admin"}));
+    let patched = node.send("PATCH /v1/orgs/acme", json!({"default_trial": "Admin"})).await;
+    assert_has(&patched.json, &json!({"default_group": "POS", "default_trial": "Admin"}));
+    let groupless = json!({"default_group": null, "default_trial": "Instore"});
+    node.send("PATCH /v1/orgs/acme", groupless).await.invalid("default_trial");
+}
+
+#[tokio::test]
+async fn ag_33_a_trial_is_enforced_or_dropped_at_some_stores_or_everywhere() {
+    let node = with_stores(&["s1", "s2", "s3", "s4", "s5"]).await;
+    let start = json!({"stores": ["s1", "s2", "s3", "s4"], "group": "POS", "observe": true});
+    node.send("POST bulk/allocate-stores", start).await.expect(200);
+    assert_eq!(node.call("GET reports/overview").await.json["trials"][0]["stores"], 4);
+    node.send("POST bulk/enforce-trial", json!({"group": "POS"})).await.expect(422);
+
+    let ids = async |query: &str| node.call(&format!("GET stores?{query}")).await.ids().join(" ");
+    for (action, body, enforced, on_trial) in [
+        ("enforce-trial", json!({"group": "POS", "stores": ["s1", "s5"]}), "s1", "s2 s3 s4"),
+        (
+            "enforce-trial-at-matching-stores",
+            json!({"group": "POS", "where": "s2"}),
+            "s1 s2",
+            "s3 s4",
+        ),
+        ("drop-trial-at-matching-stores", json!({"group": "POS", "where": "s3"}), "s1 s2", "s4"),
+        ("drop-trial", json!({"group": "POS", "stores": null}), "s1 s2", ""),
+    ] {
+        node.send(&format!("POST bulk/{action}"), body).await.expect(200);
+        assert_eq!([ids("group=POS").await, ids("where=trial:POS").await], [enforced, on_trial]);
+    }
+}
+
+#[tokio::test]
 async fn break_glass_needs_a_reason_and_survives_a_rename() {
     let node = with_stores(&["s1"]).await;
     let body = json!({"stores": ["s1"], "group": "POS", "duration_s": 3600});
     node.send("POST break-glass", body.clone()).await.problem(422, "reason_required");
     node.send("POST break-glass?reason=Outage", body).await.expect(200);
     node.send("PATCH stores/s1", json!({"name": "Renamed"})).await.expect(200);
-    node.send("PATCH stores/s1", json!({"observe": true})).await.invalid("observe");
+    node.send("PATCH stores/s1", json!({"trial": "Instore"})).await.expect(200);
     assert_eq!(node.call("GET break-glass").await.ids(), ["s1"]);
     let running = node.call("GET break-glass/s1").await.json;
     assert_has(&running, &json!({"group": "POS", "before": null}));

@@ -177,6 +177,10 @@ async fn reports_on_the_organisation_show_its_checks_and_objects() {
     let unused = all_pages(&node, "GET reports/usage?of=user:kit&unused_days=1", "rows").await;
     assert!(unused.iter().any(|row| row["kind"] == "user-set"), "{unused:?}");
 
+    let calls = node.call("GET reports/calls?store=n1").await.expect(200).json;
+    assert_eq!((&calls["stores"], &calls["coverage"]["gaps"]), (&json!(1), &json!([])));
+    node.call("GET reports/calls?group=nonsense").await.expect(404);
+
     let log = "verb,path\nGET,/orders?page=2\nGET,/nothing\n";
     let request = node.request("POST reports/suggested-access-group?map=method%3Dverb");
     let group = request.body(log).send().await.expect(200).json;
@@ -184,6 +188,30 @@ async fn reports_on_the_organisation_show_its_checks_and_objects() {
         [&group["grants"][0]["resource"], &group["left"][0]["path"]],
         ["Orders", "/nothing"]
     );
+}
+
+#[tokio::test]
+async fn ag_33_recorded_calls_give_a_group_that_can_be_created_and_mark_the_matrix() {
+    let node = shop().await;
+    let line = "GET reports/suggested-access-group?group=Reader&narrow=true";
+    node.call(line).await.problem(404, "not_found");
+    let matrix = "GET matrices/groups_data?rows=Orders&columns=Reader&unused_days=7";
+    let cell = async || node.call(matrix).await.json["rows"][0]["cells"]["reader"].clone();
+    assert_eq!(cell().await["uncalled"], json!({"access": ["read"], "verdict": "unused"}));
+    let csv = node.call(&format!("{matrix}&format=csv")).await.text;
+    assert!(csv.contains("Read (Read unused since "), "{csv}");
+
+    let check = json!({ "subject": "store:n1", "action": "GET", "resource": "/orders" });
+    node.send("POST check", check).await.expect(200);
+
+    let group = node.call(line).await.expect(200).json;
+    assert_eq!([&group["present_group"], &group["cells"][0]["change"]], ["reader", "kept"]);
+    let body = json!({"name": "Lean", "grants": group["grants"]});
+    node.send("POST access-groups", body).await.expect(201);
+    assert!(cell().await["uncalled"].is_null());
+
+    node.call("GET matrices/users_sets?unused_days=7").await.invalid("unused_days");
+    node.call("GET reports/usage?of=access-group:nonsense").await.problem(404, "not_found");
 }
 
 #[tokio::test]

@@ -5,7 +5,7 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use bailiwick_admin::backend::SubmitOutcome;
 use bailiwick_admin::import::{Deferral, Notes};
-use bailiwick_admin::results::change::{ChangeRecord, ImpactReport, RiskReport};
+use bailiwick_admin::results::change::{ChangeRecord, ImpactReport, LossUsageReport, RiskReport};
 use bailiwick_admin::reviews::Batched;
 use bailiwick_admin::submit::Submitted;
 use bailiwick_policy::command::Command;
@@ -47,6 +47,8 @@ struct FilePreview {
     changes_total: Option<u64>,
     impact: Option<ImpactReport>,
     risk: Option<RiskReport>,
+    /// Whether the losses are in use. Null if nobody loses access.
+    usage: Option<LossUsageReport>,
     /// Send this as `expect` to apply exactly this change with exactly this impact.
     digest: Option<String>,
     warnings: Vec<String>,
@@ -195,6 +197,7 @@ impl Write {
             changes_total: None,
             impact: None,
             risk: None,
+            usage: None,
             digest: None,
             warnings: Vec::new(),
             notes,
@@ -213,6 +216,7 @@ impl Write {
                 changes_total: Some(reply.changes_total),
                 impact: Some((&reply.impact).into()),
                 risk: reply.risk.as_ref().map(Into::into),
+                usage: reply.usage.as_deref().map(Into::into),
                 digest: Some(reply.digest),
                 warnings: reply.warnings,
                 ..body

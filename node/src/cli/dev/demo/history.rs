@@ -1,13 +1,18 @@
-//! Everyday changes to the demo: a pilot, temporary cover, leavers, invitations and proposals.
+//! Everyday changes to the demo: a pilot, a trial, temporary cover, leavers, invitations and
+//! proposals.
 
 use bailiwick_policy::access::{Class, Grant, Levels};
 use bailiwick_policy::command::{Assign, Command, Verb};
-use bailiwick_policy::ids::ObjectId;
+use bailiwick_policy::ids::{ObjectId, StoreCode};
 use bailiwick_policy::place::Place;
 
 use super::script::{DAY_MS, OWNER, Script, unused_secret};
 use super::staff::{AUTHORISE, Person, SHOP_FLOOR, STORE_MANAGER, at};
 use crate::error::BoxError;
+
+/// The stores that inherit POS and have Self-checkout on trial.
+pub(super) const TRIAL_STORES: [&str; 5] =
+    ["germany-2", "germany-3", "germany-4", "germany-5", "germany-6"];
 
 /// Temporary assignments: the permission set, the days until it expires, and the reason.
 const COVER: [(&str, u64, &str); 10] = [
@@ -59,6 +64,7 @@ pub(super) fn add(script: &mut Script, staff: &[Person]) -> Result<(), BoxError>
         script.push(OWNER, "year-end audit", command);
     }
     allocate(script, &["west-10", "west-16"], None, "repair pilot finished")?;
+    start_trial(script)?;
     for (person, (set, days, reason)) in every_sixth(0).zip(COVER) {
         let assign = Assign::new(set).at(vec![person.place.clone()]);
         let assign = Assign { bounds: script.for_days(days), ..assign };
@@ -68,10 +74,26 @@ pub(super) fn add(script: &mut Script, staff: &[Person]) -> Result<(), BoxError>
     add_proposals(script, every_sixth(2).next().ok_or("the demo has too few assistants")?)
 }
 
+fn start_trial(script: &mut Script) -> Result<(), BoxError> {
+    let command = Command::Allocate {
+        org: script.org.clone(),
+        stores: codes(&TRIAL_STORES)?,
+        tills: Vec::new(),
+        group: Some("Self-checkout".into()),
+        observe: true,
+    };
+    script.push(OWNER, "before the autumn refit", command);
+    Ok(())
+}
+
+fn codes(stores: &[&str]) -> Result<Vec<StoreCode>, BoxError> {
+    Ok(stores.iter().map(|store| store.parse()).collect::<Result<_, _>>()?)
+}
+
 fn allocation(script: &Script, stores: &[&str], group: Option<&str>) -> Result<Command, BoxError> {
     Ok(Command::Allocate {
         org: script.org.clone(),
-        stores: stores.iter().map(|store| store.parse()).collect::<Result<_, _>>()?,
+        stores: codes(stores)?,
         tills: Vec::new(),
         group: group.map(Into::into),
         observe: false,

@@ -125,20 +125,24 @@ fn the_operator_can_complete_an_interrupted_load() {
 #[test]
 fn only_the_sample_checks_that_are_meant_to_fail_are_denied() {
     let state = demo();
-    let verdict = |check: &CheckRequest| {
+    let result = |check: &CheckRequest| {
         let request = Request {
             org: ORG,
             subject: Subject::parse(&check.subject).unwrap(),
             ask: Ask::parse(&check.action, &check.resource).unwrap(),
             context: check.context.read(),
         };
-        decide(&state, &request).verdict()
+        let decision = decide(&state, &request);
+        (decision.verdict(), decision.would_deny.is_some())
     };
     let samples = Samples::new().unwrap();
     for check in [&samples.tills, &samples.users, &samples.applications].into_iter().flatten() {
-        assert_eq!(verdict(check), Verdict::Permit, "{check:?}");
+        assert_eq!(result(check), (Verdict::Permit, false), "{check:?}");
+    }
+    for check in &samples.omitted {
+        assert_eq!(result(check), (Verdict::Permit, true), "{check:?}");
     }
     for check in &samples.denied {
-        assert_eq!(verdict(check), Verdict::Deny, "{check:?}");
+        assert_eq!(result(check), (Verdict::Deny, false), "{check:?}");
     }
 }

@@ -11,6 +11,7 @@ use rand::{RngExt, SeedableRng};
 use tokio::time::{Instant, MissedTickBehavior, interval, timeout};
 use tracing::debug;
 
+use super::history::TRIAL_STORES;
 use super::staff::{self, AUTHORISE, STORE_MANAGER};
 use super::{ORG, files};
 use crate::cli::dev::calls::Calls;
@@ -22,6 +23,12 @@ const INTERVAL: Duration = Duration::from_millis(50);
 const CHECK_TIMEOUT: Duration = Duration::from_millis(500);
 
 const GOODWILL: &str = "module:Member Care/Requests Goodwill Points";
+
+/// The customer number in the sample paths. Each check that is sent has a random one instead.
+const CUSTOMER: &str = "1207";
+
+/// A call that POS permits, and that the group on trial omits.
+const OMITTED_CALL: (&str, &str) = ("PUT", "/v2/customers/1207/consents");
 
 /// Calls that the policy permits: the subject, the action and the resource.
 const APPLICATION_CALLS: [(&str, &str, &str); 6] = [
@@ -54,6 +61,8 @@ pub(super) struct Samples {
     pub tills: Vec<CheckRequest>,
     pub users: Vec<CheckRequest>,
     pub applications: Vec<CheckRequest>,
+    /// Permitted calls that the group on trial would deny.
+    pub omitted: Vec<CheckRequest>,
     pub denied: Vec<CheckRequest>,
 }
 
@@ -92,13 +101,13 @@ async fn send(
     calls: &Calls,
     node: usize,
     client: Option<CheckClient>,
-    request: &CheckRequest,
+    request: CheckRequest,
 ) -> Result<CheckClient, BoxError> {
     let client = match client {
         Some(client) => client,
         None => calls.checker(node).await?,
     };
-    client.check(context_within(CHECK_TIMEOUT), request.clone()).await??;
+    client.check(context_within(CHECK_TIMEOUT), request).await??;
     Ok(client)
 }
 
@@ -129,22 +138,30 @@ impl Samples {
         }
         let of_table =
             |(subject, action, resource): (&str, &str, &str)| check(subject, action, resource);
+        let (method, path) = OMITTED_CALL;
+        let omitted = TRIAL_STORES.map(|store| check(&format!("till:{store}/t1"), method, path));
         Ok(Self {
             tills,
             users,
+            omitted: omitted.to_vec(),
             applications: APPLICATION_CALLS.map(of_table).to_vec(),
             denied: DENIED_CALLS.map(of_table).to_vec(),
         })
     }
 
-    fn choose(&self, random: &mut StdRng) -> Option<&CheckRequest> {
+    fn choose(&self, random: &mut StdRng) -> Option<CheckRequest> {
         let kind = match random.random_range(0..100) {
             0..8 => &self.denied,
             8..16 => &self.applications,
             16..30 => &self.users,
+            30..35 => &self.omitted,
             _ => &self.tills,
         };
-        kind.get(random.random_range(0..kind.len().max(1)))
+        let sample = kind.get(random.random_range(0..kind.len().max(1)))?;
+
+        let customer = random.random_range(1_000..10_000_u32).to_string();
+        let resource = sample.resource.replace(CUSTOMER, &customer);
+        Some(CheckRequest { resource, ..sample.clone() })
     }
 }
 

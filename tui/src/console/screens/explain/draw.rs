@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use bailiwick_admin::results::denies::CurrentDecision;
+use bailiwick_admin::results::denies::{CurrentDecision, PastDecision};
 use bailiwick_policy::explain::Explanation;
 use bailiwick_rpc::api::{CheckReply, CheckRequest, DecisionHistoryReply, ExplainReply};
 use ratatui::style::Style;
@@ -15,7 +15,7 @@ use crate::cli::check::freshness;
 use crate::console::reasons;
 use crate::console::screens::answers::sheet::{Sheet, output_style};
 use crate::console::screens::prelude::*;
-use crate::console::screens::records::styled::padded;
+use crate::console::screens::records::styled::{date_and_time, padded};
 use crate::console::theme::Theme;
 use crate::show::changes_lines;
 
@@ -100,7 +100,10 @@ fn add_current_decision(
     current: &ExplainReply,
 ) {
     match (past, model.explain.past_revision()) {
-        (Some(past), _) => add_history(model, sheet, past, current),
+        (Some(past), _) => {
+            add_origin(model, sheet);
+            add_history(model, sheet, past, current);
+        }
         (None, Some(revision)) => {
             let error = model.requests.error(PAST).map(ToString::to_string);
             let why = error.unwrap_or_else(|| "it is no longer retained".to_owned());
@@ -122,6 +125,9 @@ fn add_decision(model: &Model, sheet: &mut Sheet, shown: &ExplainReply, is_past:
     }
     if let Some(denial) = model.explain.denial.as_ref().filter(|_| is_past) {
         text += &format!(", {}", ago(model.wall_ms, denial.last.0));
+    }
+    if let Some(time) = model.explain.time.filter(|_| is_past) {
+        text += &format!(", {}", date_and_time(time));
     }
     match &reply.would_deny {
         Some(reason) => text += &format!(" · would deny: {}", describe_reason(reason)),
@@ -145,6 +151,14 @@ fn add_decision(model: &Model, sheet: &mut Sheet, shown: &ExplainReply, is_past:
         );
         sheet.line(text, theme.warn);
     }
+}
+
+/// Adds the change that caused a past decision, once it is known.
+fn add_origin(model: &Model, sheet: &mut Sheet) {
+    let Some(origin) = history(model).and_then(|reply| reply.origin.as_ref()) else { return };
+
+    let PastDecision { summary, cause, .. } = PastDecision::from(origin);
+    sheet.line(format!("  {summary}: {cause}"), model.theme.text);
 }
 
 /// Adds the current decision on a past request, and the change that led to it.

@@ -101,7 +101,8 @@ fn collect_issues(model: &Model) -> Vec<Issue> {
         issues.extend(suspension_issues(overview));
         issues.extend(break_glass_issues(model, overview));
         issues.extend(review_issues(model, overview));
-        issues.extend(observed_stores_issue(overview));
+        issues.extend(open_stores_issue(overview));
+        issues.extend(trial_issues(overview));
         issues.extend(locked_out_issue(overview));
         issues.extend(upgrade_issues(model, overview));
         issues.extend(schedule_issues(model, overview));
@@ -271,14 +272,35 @@ fn review_issues(model: &Model, overview: &Overview) -> Vec<Issue> {
     issues
 }
 
-fn observed_stores_issue(overview: &Overview) -> Option<Issue> {
+fn open_stores_issue(overview: &Overview) -> Option<Issue> {
     if overview.stores.observed == 0 {
         return None;
     }
 
     let stores = counted(overview.stores.observed, "store");
-    let text = format!("access is observed but not enforced at {stores}");
-    Some(Issue::warning(text, View::Allocate, ""))
+    let text = format!("{stores} open to every call: the access group is not enforced");
+    Some(Issue::warning(text, View::Allocate, "trial:open"))
+}
+
+fn trial_issues(overview: &Overview) -> Vec<Issue> {
+    let trials = &overview.trials;
+    let issue = |text, filter| {
+        Issue::new(Tone::Plain, text).with_link(Link::Screen(View::Allocate, filter))
+    };
+
+    let mut issues = Vec::new();
+    for trial in &trials.items {
+        let role = if trial.is_default { " as the default" } else { "" };
+        let stores = counted(trial.stores, "store");
+        let text = format!("{} is on trial{role} at {stores}", trial.name);
+        issues.push(issue(text, format!("trial:{}", trial.id)));
+    }
+
+    if trials.total > trials.items.len() as u64 {
+        let text = format!("{} groups are on trial in all", count(trials.total));
+        issues.push(issue(text, "trial:*".to_owned()));
+    }
+    issues
 }
 
 fn locked_out_issue(overview: &Overview) -> Option<Issue> {

@@ -83,7 +83,7 @@ fn tallies(overview: &Overview) -> impl Iterator<Item = Tally> {
         total: overview.stores.total,
         abnormal: overview.stores.closed,
         abnormal_state: "closed",
-        normal_state: "open",
+        normal_state: "active",
     };
     let tills = Tally {
         title: "Tills",

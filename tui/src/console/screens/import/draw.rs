@@ -328,7 +328,7 @@ fn add_outcome(lines: &mut Vec<TextLine>, theme: &Theme, trial: &Trial, valid: &
             lines.extend(summary::headline(theme, preview));
             lines.extend(summary::warnings(theme, &preview.warnings));
             if !preview.impact.is_none() {
-                let details = summary::details(theme, &preview.impact, false);
+                let details = summary::details(theme, preview, false);
                 lines.extend(pending::section(theme, "Access".to_owned(), details));
             }
         }

@@ -11,7 +11,7 @@ use ratatui::text::Span;
 
 use super::grants::CellEdit;
 use super::pane::{Loaded, Located};
-use super::{current, describe};
+use super::{current, describe, unused};
 use crate::console::screens::prelude::*;
 use crate::console::theme::Theme;
 use crate::console::widgets::canvas::width;
@@ -52,7 +52,13 @@ impl Source for Cells<'_> {
         let staged = self.model.matrices.draft.edit(at);
         let access = shown_access(at, staged);
 
-        let mut value = self.value_spans(point, at, access, staged.is_some());
+        let uncalled = unused::uncalled(self.model, at).filter(|_| staged.is_none());
+        let mut value = match (access, uncalled) {
+            (Access::Levels(granted), Some(Access::Levels(uncalled))) => {
+                level_signs(theme, granted, uncalled)
+            }
+            _ => self.value_spans(point, at, access, staged.is_some()),
+        };
         if staged.is_some() {
             value = value.into_iter().map(|span| span.patch_style(theme.changed)).collect();
         }
@@ -60,7 +66,7 @@ impl Source for Cells<'_> {
         let before = match staged {
             Some(edit) if edit.overwrites.is_some() => Some(Span::styled("▲", theme.warn)),
             Some(_) => Some(Span::styled("±", theme.changed)),
-            None => change_mark(theme, at),
+            None => change_mark(theme, at).or_else(|| uncalled.and(unused::mark(self.model))),
         };
         let after = if access == Access::None { None } else { limit_mark(theme, at) };
         Some(GridCell { value, before, after, is_selected: self.is_in_range(point) })
@@ -185,7 +191,7 @@ pub fn signs(theme: &Theme, row: &Heading, access: Access) -> Vec<Span<'static>>
     match access {
         Access::None if row.kind == HeadingKind::Resource => sign("··", theme.dim),
         Access::None => sign("·", theme.dim),
-        Access::Levels(levels) => level_signs(theme, levels),
+        Access::Levels(levels) => level_signs(theme, levels, Levels::empty()),
         Access::Actions(granted) => action_signs(theme, granted, None),
         Access::Held => sign("✓", theme.good),
         Access::Implied => sign("↳", theme.read),
@@ -197,10 +203,12 @@ pub fn signs(theme: &Theme, row: &Heading, access: Access) -> Vec<Span<'static>>
     }
 }
 
-/// A letter or a dot for each access level.
-fn level_signs(theme: &Theme, granted: Levels) -> Vec<Span<'static>> {
-    let sign = |level, letter, style| {
-        if granted.contains(level) {
+/// A letter or a dot for each access level. A level that no call needs is in lower case.
+fn level_signs(theme: &Theme, granted: Levels, uncalled: Levels) -> Vec<Span<'static>> {
+    let sign = |level, letter: &'static str, style| {
+        if uncalled.contains(level) {
+            Span::styled(letter.to_lowercase(), theme.dim)
+        } else if granted.contains(level) {
             Span::styled(letter, style)
         } else {
             Span::styled("·", theme.dim)

@@ -8,7 +8,7 @@ use ratatui::text::Span;
 
 use super::cells::{self, Cells};
 use super::pane::{self, Earlier, Loaded, Located};
-use super::{WINDOW, current, describe, explain, key_of, keys, options, variants};
+use super::{WINDOW, current, describe, explain, key_of, keys, options, unused, variants};
 use crate::console::built_ins;
 use crate::console::model::WAIT_MARK_MS;
 use crate::console::mouse::Target;
@@ -242,6 +242,10 @@ fn option_chips(model: &Model) -> Vec<Span<'static>> {
         texts.push(("differences only".to_owned(), theme.accent));
     }
 
+    if options.marks_unused {
+        texts.push(("usage".to_owned(), theme.accent));
+    }
+
     let staged = model.matrices.draft.cell_count();
     if staged > 0 {
         texts.push((format!("± {} staged", counted(staged as u64, "cell")), theme.changed));
@@ -274,6 +278,7 @@ fn cell_details(model: &Model, at: Located<'_>) -> Vec<TextLine> {
     if let Some((text, style)) = explain::staged(model, at) {
         parts.push((format!("staged: {text}"), style));
     }
+    parts.extend(unused::describe(model, at).map(|text| (text, theme.warn)));
     if let Some(earlier) = describe::earlier(model, at) {
         parts.push((format!("before: {earlier}"), theme.warn));
     }
@@ -324,6 +329,10 @@ fn draw_action_line(
 
 /// Draws as many whole items of the legend as fit.
 fn draw_legend(model: &Model, canvas: &mut Canvas<'_>, area: Rect, loaded: &Loaded) {
+    if let Some(line) = unused::legend(model) {
+        return canvas.lines(area, &[line]);
+    }
+
     let mut spans = Vec::new();
     let mut used = 0;
     for (sign, style, meaning) in cells::legend(model, loaded) {

@@ -10,7 +10,7 @@ use ratatui::style::Style;
 use ratatui::text::Span;
 
 use super::pane::{self, Located};
-use super::{DETAILS, USAGE, cells, current, describe, draw, edit, key_of};
+use super::{DETAILS, USAGE, cells, current, describe, draw, edit, key_of, unused};
 use crate::console::mouse::Target;
 use crate::console::screens::prelude::*;
 use crate::console::widgets::canvas::{width, wrap};
@@ -206,6 +206,10 @@ fn facts(model: &Model, at: Located<'_>) -> Vec<Fact> {
     facts.extend(expiry_fact(model, at));
     facts.extend(describe::source_names(at).map(|names| ("Through", names, theme.text)));
     facts.extend(last_use(model, at).map(|when| ("Last used", when, theme.text)));
+    if let Some((part, usage)) = unused::describe(model, at).zip(unused::usage(model)) {
+        let coverage = usage.coverage.describe(usage.now);
+        facts.push(("Usage", format!("{part}: {coverage}"), theme.warn));
+    }
     if let Err(why) = edit::check_editable(at) {
         facts.push(("Read-only", why.to_owned(), theme.dim));
     }

@@ -1,8 +1,9 @@
 //! The `bailiwick policy matrix` command that is equivalent to a screen, and saves it as CSV.
 
 use bailiwick_policy::report::matrix::MatrixKind;
+use bailiwick_rpc::api::UNUSED_DAYS;
 
-use super::pane;
+use super::{current, pane};
 use crate::cli::args::{AnyMatrix, MatrixFlags, MatrixVerb, PolicyVerb};
 use crate::console::built_ins;
 use crate::console::effect::Effects;
@@ -48,6 +49,7 @@ fn flags(model: &Model) -> MatrixFlags {
         place: query.place.map(Into::into),
         selector: query.stores.and_then(|text| text.parse().ok()),
         compare_with: request.compare_with.map(|revision| revision.0),
+        unused: current(model).options.marks_unused.then_some(UNUSED_DAYS),
         built_in: !built_ins::are_hidden(model),
         ..MatrixFlags::default()
     }
@@ -87,6 +89,7 @@ fn words(kind: MatrixKind, flags: &MatrixFlags) -> Vec<String> {
 
     words.extend(flags.place.as_ref().map(|place| format!("--place={place}")));
     words.extend(flags.selector.as_ref().map(|selector| format!("--where={selector}")));
+    words.extend(flags.unused.map(|days| format!("--unused={days}")));
     words.extend(flags.compare_with.map(|revision| format!("--compare-with={revision}")));
     words
 }

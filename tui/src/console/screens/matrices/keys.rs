@@ -1,6 +1,6 @@
 //! The keys of the matrix screens.
 
-use super::{edit, export, options, pane};
+use super::{edit, export, options, pane, unused};
 use crate::console::built_ins;
 use crate::console::effect::Effects;
 use crate::console::keys::Run;
@@ -116,6 +116,13 @@ pub const KEYS: &[Binding] = &[
     movement("first-column", "^", "Go to the first column", first_column),
     movement("last-column", "$", "Go to the last column", last_column),
 ];
+
+/// The keys of all matrices, followed by the one that only access groups have.
+pub const GROUP_KEYS: [Binding; KEYS.len() + 1] = {
+    let mut all = [unused::TOGGLE; KEYS.len() + 1];
+    all.split_at_mut(KEYS.len()).0.copy_from_slice(KEYS);
+    all
+};
 
 /// A key that moves the cursor.
 const fn movement(name: &'static str, keys: &'static str, help: &'static str, run: Run) -> Binding {

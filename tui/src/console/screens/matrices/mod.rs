@@ -14,6 +14,7 @@ mod grants;
 mod keys;
 mod options;
 mod pane;
+mod unused;
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -22,6 +23,8 @@ use bailiwick_policy::report::matrix::MatrixKind;
 
 use self::draft::Draft;
 pub use self::draft::{awaited, draft_queries, restage};
+pub use self::options::parse_earlier;
+pub use self::pane::Earlier;
 use self::pane::Pane;
 use super::prelude::*;
 use crate::console::effect::Effects;
@@ -34,7 +37,8 @@ pub struct Matrices {
     draft: Draft,
 }
 
-pub static GROUPS: Screen = matrix("Access groups", View::GroupMatrix);
+pub static GROUPS: Screen =
+    Screen { keys: &keys::GROUP_KEYS, ..matrix("Access groups", View::GroupMatrix) };
 pub static SETS: Screen = matrix("Permission sets", View::SetMatrix);
 pub static USERS: Screen = matrix("Users", View::UserMatrix);
 pub static CONTROLS: Screen = matrix("Access controls", View::ControlMatrix);
@@ -49,7 +53,8 @@ pub const OPEN: Binding =
 const WINDOW: u8 = 0;
 const DETAILS: u8 = 1;
 const USAGE: u8 = 2;
-const REVISION: u8 = 3;
+const GROUP_USAGE: u8 = 3;
+const REVISION: u8 = 4;
 
 const fn matrix(title: &'static str, view: View) -> Screen {
     Screen {
@@ -126,6 +131,7 @@ fn queries(model: &Model) -> Result<Vec<Query>, String> {
         vec![Query::read(QueryKey::Data(model.view, WINDOW), window, Fresh::OnChange)];
     queries.extend(explain::queries(model));
     queries.extend(options::revision_query(model));
+    queries.extend(unused::query(model));
     Ok(queries)
 }
 

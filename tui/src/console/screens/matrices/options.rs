@@ -182,7 +182,7 @@ fn set_earlier(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), St
 }
 
 /// Parses a revision, with or without its `r`, or else a time in the past.
-fn parse_earlier(model: &Model, text: &str) -> Result<Earlier, String> {
+pub fn parse_earlier(model: &Model, text: &str) -> Result<Earlier, String> {
     let Ok(revision) = text.strip_prefix('r').unwrap_or(text).parse().map(Revision) else {
         return Ok(Earlier::Time(parse_past(text)?.in_utc(Tick(model.wall_ms))?));
     };
@@ -217,7 +217,7 @@ pub fn on_revision(model: &mut Model, view: View, result: Result<Response, CallE
     }
 }
 
-/// Whether any option hides rows or columns, or adds a comparison.
+/// Whether any option hides rows or columns, or adds marks.
 pub fn is_restricted(options: &Options) -> bool {
     !options.column_filter.is_empty()
         || options.granted_only == Some(true)
@@ -225,6 +225,7 @@ pub fn is_restricted(options: &Options) -> bool {
         || options.place.is_some()
         || options.stores.is_some()
         || options.earlier.is_some()
+        || options.marks_unused
 }
 
 /// Handles Esc: closes the explanation, ends a selection, or resets the options once the row filter

@@ -55,6 +55,7 @@ pub struct Options {
     /// The selector of the stores whose access groups are shown.
     pub stores: Option<String>,
     pub earlier: Option<Earlier>,
+    pub marks_unused: bool,
 }
 
 /// The state to compare with.

@@ -182,9 +182,10 @@ fn add_details(card: &mut Card<'_>, model: &Model, item: &Item) {
             card.section("Organisation");
             card.fact("Stores", count(*stores));
             card.fact("Tills", count(*tills));
-            let mode = if org.default_observe { " (observe mode)" } else { "" };
+            let mode = if org.default_observe { " (open: not enforced)" } else { "" };
             let group = org.default_group.as_ref().map_or("none", |group| group.as_str());
             card.fact("Default group", format!("{group}{mode}"));
+            card.optional("On trial", org.default_trial.as_ref().map(ToString::to_string));
         }
         Item::Zone { stores, below, closed_by, .. }
         | Item::Concept { stores, below, closed_by, .. } => {
@@ -215,10 +216,15 @@ fn add_details(card: &mut Card<'_>, model: &Model, item: &Item) {
             card.fact("Data", count(*data));
             card.fact("Config", count(*config));
         }
-        Item::Group { group, explicit, inherited, .. } => {
+        Item::Group { group, explicit, inherited, trial, .. } => {
             card.section("Stores");
             card.fact("Allocated", count(*explicit));
             card.fact("Inheriting", count(*inherited));
+            card.optional("On trial", (trial.stores > 0).then(|| count(trial.stores)));
+            if trial.open > 0 {
+                let text = format!("▲ {}: not enforced", count(trial.open));
+                card.styled("Open", text, model.theme.warn);
+            }
             add_grants(card, model, group);
         }
         Item::User { user } => {
@@ -305,7 +311,7 @@ fn add_closure(card: &mut Card<'_>, model: &Model, closed_by: Option<&Place>) {
 }
 
 fn add_effective_group(card: &mut Card<'_>, model: &Model, item: &Item) {
-    let Item::Store { store, group, via, over: break_glass, .. } = item else { return };
+    let Item::Store { store, group, via, trial, over: break_glass, .. } = item else { return };
     let theme = &model.theme;
     let Some((_, name)) = group else {
         return card.styled("Access group", "▲ none: every request is denied", theme.warn);
@@ -325,9 +331,11 @@ fn add_effective_group(card: &mut Card<'_>, model: &Model, item: &Item) {
         None => card.fact("Applies as", "explicit allocation"),
     }
 
-    let is_observing = if is_inherited { model.default_observes() } else { store.observe };
-    if is_observing {
-        card.styled("Mode", "▲ observing: denials are logged, not enforced", theme.warn);
+    if crate::console::screens::trials::is_open(model, store) {
+        card.styled("Mode", "▲ open: denials are logged, not enforced", theme.warn);
+    }
+    if let Some((_, name)) = trial {
+        card.styled("On trial", format!("{name}: its denials are only counted"), theme.accent);
     }
 }
 

@@ -9,6 +9,7 @@ use bailiwick_rpc::api::{
 
 use crate::console::reasons;
 use crate::console::screens::prelude::*;
+use crate::console::screens::suggest;
 use crate::show;
 
 /// The most changes that History lists.
@@ -100,7 +101,12 @@ pub(super) fn notes(model: &Model, response: &Response, at: usize) -> Vec<TextLi
 
 fn usage_notes(model: &Model, reply: &UsageReply, at: usize) -> Vec<TextLine> {
     let selected = reply.rows.get(at).map(|row| (row.grant.replace('`', ""), model.theme.text));
-    selected.into_iter().chain([usage_coverage(model, reply)]).collect()
+    let key = model.keymap.key(Some(model.view), suggest::OPEN.name);
+    let hint =
+        format!("Press {key} for the smallest access group that permits the recorded calls.");
+    let hint = (!key.is_empty()).then_some((hint, model.theme.dim));
+
+    selected.into_iter().chain([usage_coverage(model, reply)]).chain(hint).collect()
 }
 
 fn history_notes(model: &Model, reply: &HistoryReply, at: usize) -> Vec<TextLine> {

@@ -187,10 +187,11 @@ fn describe_group(model: &Model, group: &AppliedGroup) -> TextLine {
         Basis::Inherited => "inherited from the organisation's default".to_owned(),
         Basis::BreakGlass(until) => format!("break-glass until {}", styled::date_and_time(until)),
     };
-    let text = format!("Access group: {} · {basis}", group.name);
+    let trial = group.trial.as_ref().map(|name| format!(" · trying {name}")).unwrap_or_default();
+    let text = format!("Access group: {} · {basis}{trial}", group.name);
 
     if group.observes {
-        (format!("▲ {text} · observing: denials are logged, not enforced"), model.theme.warn)
+        (format!("▲ {text} · open: denials are logged, not enforced"), model.theme.warn)
     } else if let Basis::BreakGlass(_) = group.basis {
         (format!("▲ {text}"), model.theme.warn)
     } else {

@@ -602,7 +602,7 @@ fn an_invalid_filter_shows_and_marks_no_rows() {
     for view in ["6", "7", "4"] {
         driver.world.call_endpoint(ORG, "north-4/t1", "POST", "/v2/points/7/redeem", 41);
         driver.press(view).press("/").type_text("status:nonsense colour:red").press("enter");
-        let shown = denies::rows(&driver.model).len()
+        let shown = denies::row_count(&driver.model)
             + audit::rows(&driver.model).len()
             + driver.model.rows(GROUPS).len();
         assert_eq!(shown, 0, "{view}: {}", driver.screen());

@@ -190,7 +190,7 @@ fn a_zone_admin_learns_why_a_refund_was_denied_and_who_could_approve_it() {
     let revision = driver.world.revision();
     deny_refund(&driver);
 
-    driver.press("6 enter");
+    driver.press("6 x");
     let misleading = ["missing", "not granted", "Suggested fix", "Tess Vane"];
     assert_shows(&driver, &["Noel Pike", "failed \"up to 50\"", "Daisy Okoro"], &misleading);
 
@@ -217,7 +217,7 @@ rules:
     let mut driver = signed_in_with(&(POLICY.replace("\nrules:\n", additions) + leads), "ines");
     deny_refund(&driver);
 
-    driver.press("6 enter enter").type_text("80").press("enter");
+    driver.press("6 x enter").type_text("80").press("enter");
     let shown = ["Daisy Okoro", "Who can do refund/override for 80 here", "Lou Finch"];
     assert_shows(&driver, &shown, &["Max Reid", "void"]);
 

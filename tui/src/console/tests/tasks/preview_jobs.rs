@@ -1,8 +1,9 @@
 //! Previews, and applying several changes with one confirmation.
 
 use bailiwick_policy::command::{Command, Field, PutMode, StoreRow, ZoneRow};
-use bailiwick_policy::ids::ObjectId;
+use bailiwick_policy::ids::{ObjectId, Tick};
 use bailiwick_policy::limits::ALLOCATE_STORES_MAX;
+use bailiwick_policy::report::calls::Caller;
 
 use super::first_day::require_approval;
 use crate::api::{CallError, SubmitOutcome};
@@ -54,6 +55,22 @@ fn apply_first(driver: &mut Driver) {
         let effect = driver.waiting.pop_front().expect("the run continues");
         driver.carry_out(effect);
     }
+}
+
+#[test]
+fn a_loss_in_use_leads_the_preview_and_enter_alone_does_not_apply_it() {
+    let mut driver = with_staged([allocate("north-8", "Pop-up")]);
+    let store = Caller::Store(id("north-8"));
+    driver.world.record_call(ORG, &store, "GET /v2/customers/{}", Tick(driver.model.wall_ms));
+    driver.size(120, 30);
+
+    driver.press("p");
+    assert_shows(&driver, &["lose access ✗ Customer Read: called", "· unused for"], &[]);
+
+    driver.press("enter");
+    assert!(matches!(driver.model.overlay, Some(Overlay::Confirm(_))), "{}", driver.screen());
+    driver.press("enter");
+    assert!(driver.sent.is_empty());
 }
 
 #[test]

@@ -15,7 +15,8 @@ use crate::import::recognising::syntax::OptionSyntax;
 use crate::import::spelling::{did_you_mean, have_same_letters, is_password, letters};
 
 /// The columns of a store export that describe the store's state, which no label should copy.
-const STATE_COLUMNS: [&str; 5] = ["active", "access_group", "via", "observing", "break_glass"];
+const STATE_COLUMNS: [&str; 6] =
+    ["active", "access_group", "via", "observing", "break_glass", "trial"];
 
 pub(super) struct LabelColumn {
     pub key: LabelKey,

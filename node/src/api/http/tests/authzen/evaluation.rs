@@ -24,7 +24,12 @@ fn grants_used(node: &Node) -> usize {
 
 /// The subject, path and reason of each recorded denial.
 fn denials(node: &Node) -> Vec<String> {
-    let rows = node.fixture.pdp.deny_feed().query("acme", "", None, |_| true).rows;
+    use bailiwick_pdp::denials::{Query, merge};
+
+    let query = Query { org: Some("acme".parse().unwrap()), ..Query::default() };
+    let now = node.fixture.pdp.reader().now();
+    let rows =
+        merge(&[node.fixture.pdp.denials().collect().select(&query, now, |_, _| true)], 0).rows;
     rows.iter().map(|row| format!("{} {} {}", row.subject, row.path, row.reason)).collect()
 }
 

@@ -1,5 +1,6 @@
 //! The access groups of stores: allocation, break-glass access, and changes of many stores at once.
 
+use bailiwick_policy::codec::Compound;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{GroupId, ObjectId, OrgCode, StoreCode};
 use bailiwick_policy::limits::{ALLOCATE_STORES_MAX, BREAK_GLASS_MS_MAX};
@@ -7,6 +8,7 @@ use bailiwick_policy::report::list::{Item, List};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::reallocation::{Allocation, AllocationBody, Reallocation};
 use super::stores::{StorePath, Stores};
 use crate::api::rest::{
     Api, Call, ChangeResult, Consistency, Deleted, Json, Metadata, Org, Page, Paging, Path,
@@ -20,7 +22,7 @@ const BREAK_GLASS: &str = "/v1/orgs/{org}/break-glass";
 pub fn register(api: &mut Api) {
     api.get(ACCESS_GROUP, "getStoreAccessGroup", "Get a store's allocation", get);
     api.put(ACCESS_GROUP, "setStoreAccessGroup", "Allocate an access group to a store", set)
-        .description("This also ends break-glass access at the store.");
+        .description("Without `observe`, this also ends break-glass access at the store.");
     api.delete(ACCESS_GROUP, "clearStoreAccessGroup", "Make a store inherit the default", clear);
 
     let bulk = |action: &str| format!("/v1/orgs/{{org}}/bulk/{action}-stores");
@@ -48,19 +50,6 @@ pub fn register(api: &mut Api) {
     );
 }
 
-/// An access group, and whether it is enforced.
-#[derive(Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-#[schemars(extend("required" = ["group"]))]
-pub struct Allocation {
-    /// The access group's ID, or null for none.
-    #[serde(deserialize_with = "Option::deserialize")]
-    pub group: Option<Valid<GroupId>>,
-    /// Permits and marks the calls that the group would deny.
-    #[serde(default)]
-    pub observe: bool,
-}
-
 /// Stores that are changed together, or not at all.
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -79,7 +68,7 @@ struct BulkAllocation {
     /// The access group's ID, or null to inherit the default.
     #[serde(deserialize_with = "Option::deserialize")]
     group: Option<Valid<GroupId>>,
-    /// Permits and marks the calls that the group would deny.
+    /// Puts `group` on trial instead of allocating it. Stores without any group become open.
     #[serde(default)]
     observe: bool,
 }
@@ -113,7 +102,7 @@ struct BreakGlass {
 
 fn allocation_of(entry: &Entry) -> Option<Allocation> {
     let Item::Store { store, .. } = &entry.item else { return None };
-    Some(Allocation { group: store.group.clone().map(Valid), observe: store.observe })
+    Some(store.as_ref().into())
 }
 
 fn break_glass_of(entry: &Entry) -> Option<BreakGlass> {
@@ -128,12 +117,12 @@ fn break_glass_of(entry: &Entry) -> Option<BreakGlass> {
     })
 }
 
-fn codes(stores: Vec<Valid<StoreCode>>) -> Vec<StoreCode> {
+pub(super) fn codes(stores: Vec<Valid<StoreCode>>) -> Vec<StoreCode> {
     stores.into_iter().map(|code| code.0).collect()
 }
 
-fn allocation_command(org: OrgCode, stores: Vec<Valid<StoreCode>>, to: Allocation) -> Command {
-    let stores = codes(stores);
+fn allocation_command(org: OrgCode, to: BulkAllocation) -> Command {
+    let stores = codes(to.stores);
     let group = to.group.map(|id| id.0.into());
     Command::Allocate { org, stores, tills: Vec::new(), group, observe: to.observe }
 }
@@ -151,9 +140,10 @@ async fn set(
     store: Target<Stores>,
     Path(path): Path<StorePath>,
     update: Update,
-    Json(body): Json<Allocation>,
+    Json(body): Json<AllocationBody>,
 ) -> Result<Written<Allocation>, Problem> {
-    let command = allocation_command(store.org, vec![path.code], body);
+    let commands = Reallocation::from(body).of_store(&store.org, &path.code.0)?;
+    let command = Compound { org: store.org, commands, attachments: Vec::new() }.into_command();
     let submitted = update.act(&store.id, command).await?;
     Ok(submitted.written(|applied| Shown::object(applied, &store.id, allocation_of)))
 }
@@ -164,8 +154,8 @@ async fn clear(
     Path(path): Path<StorePath>,
     update: Update,
 ) -> Result<Deleted, Problem> {
-    let inherit = Allocation { group: None, observe: false };
-    let command = allocation_command(store.org, vec![path.code], inherit);
+    let inherit = BulkAllocation { stores: vec![path.code], group: None, observe: false };
+    let command = allocation_command(store.org, inherit);
     Ok(update.act(&store.id, command).await?.deleted())
 }
 
@@ -175,9 +165,7 @@ async fn allocate(
     write: Write,
     Json(body): Json<BulkAllocation>,
 ) -> Result<Written<ChangeResult>, Problem> {
-    let BulkAllocation { stores, group, observe } = body;
-    let command = allocation_command(org, stores, Allocation { group, observe });
-    Ok(write.submit(command).await?.result())
+    Ok(write.submit(allocation_command(org, body)).await?.result())
 }
 
 async fn set_active(

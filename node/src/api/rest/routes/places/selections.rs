@@ -54,7 +54,7 @@ struct SelectionAllocation {
     /// The access group's ID, or null to inherit the default.
     #[serde(deserialize_with = "Option::deserialize")]
     group: Option<Valid<GroupId>>,
-    /// Permits and marks the calls that the group would deny.
+    /// Puts `group` on trial instead of allocating it. Stores without any group become open.
     #[serde(default)]
     observe: bool,
 }
@@ -115,7 +115,7 @@ async fn break_glass(
     submit(call, org, write, selector, command).await
 }
 
-async fn submit(
+pub(super) async fn submit(
     call: Call,
     org: OrgCode,
     write: Write,

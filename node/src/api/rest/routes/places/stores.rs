@@ -5,7 +5,7 @@ use std::sync::Arc;
 use bailiwick_admin::import::degrees;
 use bailiwick_admin::locale::normalize_store;
 use bailiwick_admin::results::object::format_degrees;
-use bailiwick_policy::command::{Command, GroupRef, PutMode, StoreRow};
+use bailiwick_policy::command::{Command, PutMode, StoreRow};
 use bailiwick_policy::ids::{ConceptCode, GroupId, ObjectId, OrgCode, StoreCode, ZoneCode};
 use bailiwick_policy::name::Name;
 use bailiwick_policy::object::{AttachmentKind, AttachmentValue, StoreDetails};
@@ -13,6 +13,7 @@ use bailiwick_policy::report::list::{GroupFilter, Item, List};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::reallocation::Allocation;
 use crate::api::rest::routes::differences;
 use crate::api::rest::types::{LabelMap, ShortText, Where, replacing};
 use crate::api::rest::{Api, Editable, Edits, Kind, Metadata, Patch, Problem, Valid};
@@ -31,6 +32,7 @@ pub fn register(api: &mut Api) {
     api.suspendable::<Stores>();
     super::allocations::register(api);
     super::selections::register(api);
+    super::trials::register(api);
 }
 
 pub struct Stores;
@@ -77,8 +79,11 @@ pub struct Store {
     active: bool,
     /// The ID of the allocated access group, or null if the store inherits the default.
     group: Option<Valid<GroupId>>,
-    /// Whether calls that the allocated group would deny are permitted and marked.
+    /// Whether the store is open: calls that `group` would deny are permitted and marked.
     observe: bool,
+    /// The ID of the access group on trial, if the store has a trial of its own.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    trial: Option<Valid<GroupId>>,
     external_ids: Vec<Arc<str>>,
     /// Decimal degrees.
     latitude: Option<String>,
@@ -105,8 +110,12 @@ pub struct StoreBody {
     /// The ID of an access group, or null to inherit the default. If omitted, this is unchanged.
     #[serde(default)]
     group: Patch<Valid<GroupId>>,
-    /// Permits and marks the calls that `group` would deny. If omitted, this is unchanged.
+    /// True puts `group` on trial instead of allocating it, or opens a store without any group.
+    /// False closes an open store. If omitted, this is unchanged.
     observe: Option<bool>,
+    /// The ID of an access group to put on trial, or null for none. If omitted, this is unchanged.
+    #[serde(default)]
+    trial: Patch<Valid<GroupId>>,
     /// The store's IDs in other systems.
     #[serde(default)]
     external_ids: Vec<ShortText>,
@@ -172,6 +181,7 @@ impl Kind for Stores {
             active: store.active,
             group: store.group.clone().map(Valid),
             observe: store.observe,
+            trial: store.trial.clone().map(Valid),
             external_ids: details.external_ids,
             latitude: details.latitude_e7.map(format_degrees),
             longitude: details.longitude_e7.map(format_degrees),
@@ -197,26 +207,13 @@ impl Editable for Stores {
         let rows = vec![row];
         edits.push(Command::PutStores { org, mode: PutMode::Create, rows });
         body.set_labels(edits, None);
-        body.set_access(edits, (None, false), true);
-        Ok(())
+        body.set_access(edits, Allocation::default(), true)
     }
 
     fn replace(edits: &mut Edits<'_>, current: &Entry, body: StoreBody) -> Result<(), Problem> {
-        let Item::Store { store, over, .. } = &current.item else {
+        let Item::Store { store, .. } = &current.item else {
             return Err(Problem::not_found(&body.code.0));
         };
-
-        // Allocating the emergency group again, with another mode, would make it permanent.
-        let allocation = (store.group.clone(), store.observe);
-        if let Some(running) = over
-            && let Some((Some(group), _)) =
-                changed_allocation(allocation.clone(), body.group.clone(), body.observe)
-            && group == GroupRef::from(running.group.clone())
-        {
-            let cause =
-                "cannot change during break-glass access: allocate a group to the store first";
-            return Err(Problem::invalid("observe", cause));
-        }
 
         let details = body.details()?;
         let differs = body.name.0 != store.name
@@ -232,8 +229,7 @@ impl Editable for Stores {
         edits.push_if(differs, edit);
 
         body.set_labels(edits, Some(current));
-        body.set_access(edits, allocation, store.active);
-        Ok(())
+        body.set_access(edits, store.as_ref().into(), store.active)
     }
 }
 
@@ -275,26 +271,21 @@ impl StoreBody {
         edits.attach(&target, current, AttachmentKind::Labels, wanted);
     }
 
-    /// Adds the commands that change the store's allocation and its `active` flag.
-    fn set_access(self, edits: &mut Edits<'_>, allocation: (Option<GroupId>, bool), active: bool) {
+    /// Adds the commands that change the store's allocation, its trial and its `active` flag.
+    fn set_access(
+        self,
+        edits: &mut Edits<'_>,
+        current: Allocation,
+        active: bool,
+    ) -> Result<(), Problem> {
         let org = edits.org.clone();
         let code = self.code.0;
-        if let Some((group, observe)) = changed_allocation(allocation, self.group, self.observe) {
-            let org = org.clone();
-            let stores = vec![code.clone()];
-            edits.push(Command::Allocate { org, stores, tills: Vec::new(), group, observe });
+        let reallocation = current.changed_to(self.group, self.observe, self.trial);
+        for command in reallocation.of_store(&org, &code)? {
+            edits.push(command);
         }
-        edits.set_active(&ObjectId::Store(org, code), active, self.active);
-    }
-}
 
-/// The group and the observe mode that a body asks for, if they differ from the current ones.
-pub fn changed_allocation(
-    (current, observes): (Option<GroupId>, bool),
-    group: Patch<Valid<GroupId>>,
-    observe: Option<bool>,
-) -> Option<(Option<GroupRef>, bool)> {
-    let group = group.or(current.clone().map(Valid)).map(|it| it.0);
-    let observe = group.is_some() && observe.unwrap_or(observes);
-    (group != current || observe != observes).then(|| (group.map(GroupRef::from), observe))
+        edits.set_active(&ObjectId::Store(org, code), active, self.active);
+        Ok(())
+    }
 }

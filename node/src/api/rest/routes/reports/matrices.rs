@@ -6,7 +6,7 @@ use bailiwick_policy::ids::Revision;
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
 use bailiwick_policy::place::Place;
 use bailiwick_policy::report::matrix::{Folding, MatrixKind, MatrixQuery, Span};
-use bailiwick_rpc::api::MatrixRequest;
+use bailiwick_rpc::api::{GroupUsageRequest, MatrixRequest};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 
@@ -61,6 +61,10 @@ struct Selection {
     r#where: Option<Where>,
     /// An earlier revision. Cells that have changed since then also have their earlier value.
     compare_with: Option<u64>,
+    /// For access groups: marks what none of a group's stores and applications has called in this
+    /// many days.
+    #[schemars(range(min = 1))]
+    unused_days: Option<u32>,
     /// The index of the window's first row, from 0.
     row_offset: Option<u32>,
     /// The most rows in the window. The default is 100.
@@ -113,12 +117,22 @@ async fn get(
         complete: true,
     };
     let compare_with = selection.compare_with.map(Revision);
+    let usage = match selection.unused_days {
+        Some(_) if query.kind.class().is_none() => {
+            return Err(Problem::invalid("unused_days", "applies only to access groups"));
+        }
+        Some(days) => {
+            let request = GroupUsageRequest { org: Some(org.clone()), days, at: at.clone() };
+            Some(call.service().read(call.caller(), request).await?)
+        }
+        None => None,
+    };
     let request = MatrixRequest { org: Some(org), query: query.clone(), at, compare_with };
 
     if let Some(delimiter) = output.csv_delimiter()? {
         let window = ["row_offset", "row_limit", "column_offset", "column_limit"];
         formats::refuse_with_csv(&call, &window)?;
-        let file = call.service().matrix_csv(call.caller(), request, delimiter).await?;
+        let file = call.service().matrix_csv(call.caller(), request, usage, delimiter).await?;
         return Ok(formats::download(&call, CSV, file));
     }
 
@@ -130,7 +144,11 @@ async fn get(
 
     let mut reader = MatrixReader::new(query);
     reader.add(reply.window);
-    let matrix = reader.finish(reply.revision, compare_with);
+    let mut matrix = reader.finish(reply.revision, compare_with);
+    if let Some(usage) = &usage {
+        matrix.mark_unused(usage);
+    }
+
     let window = MatrixWindow { matrix, row_offset, row_total, column_offset, column_total };
     Ok(Reply::new(&call, reply.revision, Some(reply.staleness_ms), window).respond())
 }

@@ -2,18 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use axum::http::StatusCode;
 use bailiwick_admin::results::denies::DeniesReport;
 use bailiwick_admin::results::followers::{FollowerList, not_current};
 use bailiwick_admin::results::overview::{OverviewReport, TrafficReport};
 use bailiwick_admin::results::schema;
-use bailiwick_admin::results::suggest::SuggestedGroup;
 use bailiwick_admin::results::usage::UsageReport;
 use bailiwick_admin::results::zone_groups::ZoneGroupReport;
-use bailiwick_admin::suggest::CallLog;
 use bailiwick_policy::lint::Finding;
 use bailiwick_rpc::api::{
-    At, DENIES_MAX, DenialsRequest, OverviewPart, OverviewRequest, SuggestRequest, UsageRequest,
+    At, DENIES_MAX, DenialsRequest, OverviewPart, OverviewRequest, UsageRequest,
 };
 use bailiwick_rpc::call::FollowersRequest;
 use bailiwick_rpc::call::LintRequest;
@@ -21,9 +18,8 @@ use bailiwick_rpc::call::ZoneGroupsRequest;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::api::rest::routes::formats::{self, CsvLayout, Paged};
+use crate::api::rest::routes::formats::{self, Paged};
 use crate::api::rest::{Api, Call, Consistency, Json, Org, Paging, Problem, Query, Reply, Time};
-use crate::service::UPLOAD_BYTES_MAX;
 
 pub fn register(api: &mut Api) {
     let path = |name: &str| format!("/v1/orgs/{{org}}/reports/{name}");
@@ -39,14 +35,12 @@ pub fn register(api: &mut Api) {
     api.get(&path("lint"), "lint", "Find likely mistakes in the policy", lint);
     api.get(&path("usage"), "listUsage", "List when grants were last used", usage)
         .description("A page may be short or empty although `next_cursor` is set.");
-    api.get(&path("denials"), "listDenials", "List recently denied requests", denials);
-
-    let summary = "Derive the smallest access group that permits the calls of a log";
-    let path = path("suggested-access-group");
-    formats::consumes_table(&mut api.post(&path, "suggestAccessGroup", summary, suggest))
-        .description("The log has the columns `method`, `path` and, optionally, `count`.")
-        .body_limit(UPLOAD_BYTES_MAX)
-        .problems(&[StatusCode::UNPROCESSABLE_ENTITY]);
+    api.get(
+        &path("denials"),
+        "listDenials",
+        "List denied requests, by group and by subject",
+        denials,
+    );
 
     api.get(
         "/v1/orgs/{org}/reports/followers",
@@ -68,20 +62,19 @@ struct UsageQuery {
 struct DenialsQuery {
     /// Text in the subject, method, path or reason.
     text: Option<String>,
-    /// Lists only requests that observe mode permitted or, if false, only enforced denials.
+    /// A filter, such as `store:north-7 at:"yesterday 14:02"`.
+    #[serde(rename = "where")]
+    filter: Option<String>,
+    /// Lists only permitted requests that a trial or an open store's group would deny or, if false,
+    /// only enforced denials.
     observed: Option<bool>,
-    /// Lists only requests that were last denied at or after this time.
+    /// Counts only denials at or after this time.
     since: Option<Time>,
-    /// The most rows to return, newest first. The default is 100.
+    /// Counts only denials before this time.
+    until: Option<Time>,
+    /// The most groups, and the most rows, to return, newest first. The default is 100.
     #[schemars(range(min = 1, max = DENIES_MAX))]
     limit: Option<usize>,
-}
-
-#[derive(Deserialize, JsonSchema)]
-struct SuggestQuery {
-    /// Narrows each cell to the endpoints that appear in the log.
-    #[serde(default)]
-    narrow: bool,
 }
 
 /// What the rules allow but is probably a mistake.
@@ -181,23 +174,11 @@ async fn denials(
         org: Some(org),
         text: query.text.unwrap_or_default(),
         max: formats::in_range("limit", query.limit.unwrap_or(100), DENIES_MAX)?,
+        filter: query.filter.unwrap_or_default(),
+        group: None,
         observed: query.observed,
         since: query.since.map(|time| time.0),
+        until: query.until.map(|time| time.0),
     };
     Ok(Json(call.service().read(call.caller(), request).await?.into()))
-}
-
-async fn suggest(
-    call: Call,
-    Org(org): Org,
-    Query(SuggestQuery { narrow }): Query<SuggestQuery>,
-    Query(layout): Query<CsvLayout>,
-) -> Result<Reply<SuggestedGroup>, Problem> {
-    let service = call.service();
-    let caller = call.caller();
-    let layout = layout.parse()?;
-    let CallLog { calls, different, unasked } =
-        service.read_call_log(caller, org.clone(), call.body().clone(), layout).await?;
-    let reply = service.read(caller, SuggestRequest { org: Some(org), calls, narrow }).await?;
-    Ok(Reply::new(&call, reply.revision, None, SuggestedGroup::new(reply, different, unasked)))
 }

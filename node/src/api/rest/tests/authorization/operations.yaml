@@ -162,6 +162,22 @@ allocateMatchingStores:
   url: bulk/allocate-matching-stores
   body: {where: "code:s1", group: Instore}
   change: {allocate: {org: acme, stores: [s1], group: Instore}}
+enforceTrial:
+  url: bulk/enforce-trial
+  body: {group: Instore, stores: [s1]}
+  change: {end_trial: {group: Instore, end: enforce, stores: [s1]}}
+dropTrial:
+  url: bulk/drop-trial
+  body: {group: Instore, stores: null}
+  change: {end_trial: {group: Instore, end: drop, stores: null}}
+enforceTrialAtMatchingStores:
+  url: bulk/enforce-trial-at-matching-stores
+  body: {group: Instore, where: "code:s1"}
+  change: {end_trial: {group: Instore, end: enforce, stores: [s1]}}
+dropTrialAtMatchingStores:
+  url: bulk/drop-trial-at-matching-stores
+  body: {group: Instore, where: "code:s1"}
+  change: {end_trial: {group: Instore, end: drop, stores: [s1]}}
 suspendMatchingStores:
   url: bulk/suspend-matching-stores
   body: {where: "code:s1"}
@@ -932,12 +948,18 @@ getTraffic:
 lint:
   url: reports/lint
   calls: [[lint, {org: acme}]]
+listCalls:
+  url: reports/calls
+  calls: [[calls, {org: acme}]]
 listUsage:
   url: reports/usage
   calls: [[usage, {org: acme}]]
 listDenials:
   url: reports/denials
   calls: [[denials, {org: acme, max: 100}]]
+suggestAccessGroupFromUsage:
+  url: reports/suggested-access-group
+  calls: [[suggest_from_usage, {org: acme}]]
 suggestAccessGroup:
   url: reports/suggested-access-group
   body: "method,path\nGET,/v2/leads\n"

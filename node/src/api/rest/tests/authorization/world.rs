@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use bailiwick_pdp::StateSource;
 use bailiwick_policy::codec::Compound;
 use bailiwick_policy::command::Command;
+use bailiwick_policy::decide::request::{Request, Subject};
 use bailiwick_policy::group_sets::AssignGroupSets;
 use bailiwick_policy::ids::{RequestId, Revision, RuleId, UserId};
 use bailiwick_policy::model::access_rule::RuleCommand;
@@ -18,6 +19,7 @@ use bailiwick_policy::reassignment::Reassignment;
 use bailiwick_policy::review::ReviewCommand;
 use bailiwick_policy::schedule::ScheduleCommand;
 use bailiwick_policy::temporary_places::Widening;
+use bailiwick_policy::trial::EndTrial;
 use bailiwick_rpc::api::{ApiError, SubmitReply, encode_command};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -72,7 +74,13 @@ impl World {
             }
             world.keys.extend(step.key.clone().map(|caller| (caller, key)));
         }
-        world.revision = world.node.fixture.cluster.view().revision;
+
+        // An access group is suggested only for callers that have a recorded call.
+        let view = world.node.fixture.cluster.view();
+        let call = Request::call("acme", Subject::Store("s2"), "GET", "/v2/leads");
+        world.node.fixture.pdp.usage().note(&view, &call);
+
+        world.revision = view.revision;
         world
     }
 
@@ -154,6 +162,7 @@ enum Wrapped {
     Hours(Place, HoursCommand),
     PlaceMembers(PlaceMembers),
     MayAssign(EditMayAssign),
+    EndTrial(EndTrial),
 }
 
 /// Decodes a `Command` or a [`Wrapped`].
@@ -181,6 +190,7 @@ pub fn command(change: &Value) -> Command {
         Wrapped::Rule(id, request) => Mutation::Rule { org, id, request }.into_command(),
         Wrapped::Hours(place, request) => Mutation::Hours { org, place, request }.into_command(),
         Wrapped::PlaceMembers(request) => Mutation::PlaceMembers { org, request }.into_command(),
+        Wrapped::EndTrial(request) => request.into_command(&org),
         Wrapped::MayAssign(request) => Mutation::MayAssign { org, request }.into_command(),
     }
 }
