@@ -130,15 +130,16 @@ type Answer = Result<String, Box<dyn Error>>;
 
 impl<'a> Scenario<'a> {
     fn new(cluster: &'a Cluster, leader: u64, follower: u64) -> Self {
-        let mut state = State::default();
+        let mut state = State { cluster_version: VersionRange::SUPPORTED.max, ..State::default() };
         let init = Command::InitCluster {
             cluster: "scenario".into(),
             operator: Secret::TokenHash([1; 32]),
         };
         let init = envelope(Actor::System, init);
         let mut original = Original::default();
-        tokio::task::block_in_place(|| Handle::current().block_on(original.commit(&init)));
         let done = execute(&mut state, &init);
+        let commit = original.commit_effects(&done, &state);
+        tokio::task::block_in_place(|| Handle::current().block_on(commit));
         assert!(matches!(done.outcome, Outcome::Committed { .. }), "{:?}", done.outcome);
         let index = Index::build(&state);
         let web = (cluster.node(follower).web_addr.clone(), cluster.ca());
@@ -163,9 +164,9 @@ impl<'a> Scenario<'a> {
     /// Runs a command in memory and in the cluster, and asserts that both give the same answer.
     fn command(&mut self, command: Command) -> Answer {
         let proposed = envelope(Actor::Credential(code("operator-1")), command.clone());
-        Handle::current().block_on(self.original.commit(&proposed));
-        self.restored = None;
         let done = execute(&mut self.state, &proposed);
+        Handle::current().block_on(self.original.commit_effects(&done, &self.state));
+        self.restored = None;
         if !done.changes.is_empty() {
             self.asked.clear();
         }
@@ -256,10 +257,7 @@ impl<'a> Scenario<'a> {
         self.asked.push(Question { request: sent.clone(), said });
         let mut lines = vec![format!("{verdict}: {}", answers[0].1)];
         if explained {
-            // The suggested fixes depend on the cluster version.
-            let mut state = self.state.clone();
-            state.cluster_version = VersionRange::SUPPORTED.max;
-            let local = explain(&state, &asked);
+            let local = explain(&self.state, &asked);
             let reply = Handle::current().block_on(self.follower.explain(sent.clone()));
             let remote = reply
                 .map_err(|why| why.to_string())?

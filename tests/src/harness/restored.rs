@@ -4,6 +4,10 @@
 use std::sync::Arc;
 
 use bailiwick_policy::command::Envelope;
+use bailiwick_policy::effects::{EntryId, Position};
+use bailiwick_policy::execute::Executed;
+use bailiwick_policy::state::State;
+use bailiwick_storage::codec::{EncodedStep, encode_effects};
 use bailiwick_storage::{
     Driver, Entry, EntryPayload, LeaderId, LogId, MemoryDisk, Opened, Payload, Receiving, Storage,
     TypeConfig, View, content_hash, encode_envelope,
@@ -47,6 +51,17 @@ impl Original {
     /// committed, and applies it.
     pub async fn commit(&mut self, envelope: &Envelope) {
         self.commit_payload(encode_envelope(envelope)).await;
+    }
+
+    /// Commits the effects of a command that was executed on `state`, as a leader does.
+    pub async fn commit_effects(&mut self, executed: &Executed, state: &State) {
+        let position = Position {
+            id: EntryId(self.next.into()),
+            follows: self.view().state.last_entry,
+            version: state.cluster_version,
+        };
+        let step = EncodedStep::new(executed.step(state)).expect("the step fits");
+        self.commit_payload(encode_effects(position, vec![step])).await;
     }
 
     /// The current view.

@@ -57,12 +57,15 @@ impl OrgState {
         store.group.as_ref().or(self.org.default_group.as_ref()).filter(|_| self.observes(store))
     }
 
-    /// The store after a request to observe a group there, which replaces its own trial.
+    /// The store after a request to observe a group there, which replaces its own trial. Observing
+    /// the group that it already has changes nothing.
     pub fn store_observing(&self, store: &Store, group: &GroupId) -> Store {
         if store.group.is_none() && self.org.default_group.is_none() {
             return Store { observe: true, ..store.with_group(Some(group.clone())) };
         }
-        self.store_with_trial(store, Some(group.clone()))
+
+        let tried = self.store_with_trial(store, Some(group.clone()));
+        if tried.trial.is_some() { tried } else { store.clone() }
     }
 
     /// The store with another trial of its own. The group that it already has is no trial.
@@ -99,9 +102,8 @@ impl Org {
     pub fn observing(&self, group: &GroupId) -> Self {
         match &self.default_group {
             None => Self { default_observe: true, ..self.with_default(Some(group.clone())) },
-            Some(default) => {
-                Self { default_trial: (default != group).then(|| group.clone()), ..self.clone() }
-            }
+            Some(default) if default == group => self.clone(),
+            Some(_) => Self { default_trial: Some(group.clone()), ..self.clone() },
         }
     }
 }

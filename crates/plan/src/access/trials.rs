@@ -25,7 +25,7 @@ pub(super) fn start(draft: &mut Draft<'_>, org: &OrgState, stores: &[StoreCode],
     let mut in_force = Vec::new();
     for store in named(org, stores) {
         let observed = org.store_observing(store, &group.id);
-        if observed.trial.is_none() && org.open_group(&observed) != Some(&group.id) {
+        if ![observed.trial.as_ref(), org.open_group(&observed)].contains(&Some(&group.id)) {
             in_force.push(&store.code);
         }
         draft.put(Object::Store(Arc::new(observed)));
@@ -51,7 +51,7 @@ pub(crate) fn start_as_default(
     draft.read(ObjectId::Group(code.clone(), group.id.clone()));
 
     let observed = org.org.observing(&group.id);
-    if observed.default_trial.is_none() && !observed.default_observe {
+    if !is_observed_default(&observed, &group.id) {
         let name = &group.name;
         draft.warn(format!("access group `{name}` is already the default, so it gets no trial"));
     }
@@ -70,7 +70,7 @@ pub(crate) fn end(
     let group = groups::known(org, &request.group)?;
     draft.read(ObjectId::Group(code.clone(), group.id.clone()));
 
-    let mut stores = match &request.stores {
+    let candidates = match &request.stores {
         Some(stores) => {
             groups::check_named_stores(org, stores)?;
             named(org, stores)
@@ -78,12 +78,17 @@ pub(crate) fn end(
         None => with_own_reference(org, &group.id),
     };
     let id = Some(&group.id);
-    stores.retain(|store| org.trial_of(store) == id || org.open_group(store) == id);
+    let (stores, others): (Vec<&Store>, Vec<&Store>) = candidates
+        .into_iter()
+        .partition(|store| org.trial_of(store) == id || org.open_group(store) == id);
 
     let includes_default = request.stores.is_none() && is_observed_default(&org.org, &group.id);
-    if stores.is_empty() && !includes_default {
-        let there = if request.stores.is_some() { " at these stores" } else { "" };
-        draft.warn(format!("access group `{}` is not on trial{there}", group.name));
+    let not_on_trial = format!("access group `{}` is not on trial", group.name);
+    if request.stores.is_some() && !others.is_empty() {
+        let others = list_items(others.iter().map(|store| &store.code));
+        draft.warn(format!("{not_on_trial} at these stores, so they stay as they are: {others}"));
+    } else if stores.is_empty() && !includes_default {
+        draft.warn(not_on_trial);
     }
 
     match request.end {

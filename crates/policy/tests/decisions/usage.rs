@@ -265,21 +265,9 @@ fn edit_user(org: &OrgState, user: &UserId, edit: impl FnOnce(&mut UserMore)) ->
 /// that kind, so it has another reason or is gone. If the permit needs that kind, it must be gone.
 #[test]
 fn what_rests_on_one_grant_falls_with_it() {
-    let mut runner = TestRunner::deterministic();
-    let (mut taken, mut fell) = (BTreeSet::new(), BTreeSet::new());
-    for _ in 0..500 {
-        let direct = state_with_direct_sets().new_tree(&mut runner).expect("a state").current();
-        let inherited = inheriting(direct.clone(), &USERS);
-        for _ in 0..60 {
-            let (question, inquiry) = (
-                question().new_tree(&mut runner).expect("a question").current(),
-                inquiry().new_tree(&mut runner).expect("an inquiry").current(),
-            );
-            for (state, request) in [
-                (&direct, question.request()),
-                (&direct, inquiry.request()),
-                (&inherited, inquiry.request()),
-            ] {
+    let mut taken = BTreeSet::new();
+    let mut fell = BTreeSet::new();
+    let mut revoke_each = |state: &State, request: Request<'_>| {
                 let used = used_by(state, &request);
                 for kind in used.iter().map(Used::kind).collect::<BTreeSet<_>>() {
                     let of_kind: Vec<&Used> =
@@ -309,9 +297,32 @@ fn what_rests_on_one_grant_falls_with_it() {
                         fell.insert(kind);
                     }
                 }
-            }
+    };
+
+    let mut runner = TestRunner::deterministic();
+    for _ in 0..500 {
+        let direct = state_with_direct_sets().new_tree(&mut runner).expect("a state").current();
+        let inherited = inheriting(direct.clone(), &USERS);
+        for _ in 0..60 {
+            let question = question().new_tree(&mut runner).expect("a question").current();
+            let inquiry = inquiry().new_tree(&mut runner).expect("an inquiry").current();
+            revoke_each(&direct, question.request());
+            revoke_each(&direct, inquiry.request());
+            revoke_each(&inherited, inquiry.request());
         }
     }
+
+    // Few random requests are permitted by a permission set.
+    let staff = bailiwick_fixtures::people::people().state;
+    let request = Request {
+        org: "acme",
+        subject: Subject::User("sam"),
+        ask: Ask::Module { module: "Administration/Stores", action: Action::View },
+        context: Context { place: Some("store:north-1"), ..Context::default() },
+    };
+    revoke_each(&staff, request);
+    revoke_each(&inheriting(staff, &["sam"]), request);
+
     let kinds = [
         "allocation",
         "application",

@@ -501,7 +501,7 @@ fn a_remedy_takes_nothing_away_if_a_group_grants_as_much() {
     let remedies = explain(&world.state, &asked).remedies;
     let remedy =
         remedies.iter().find(|remedy| remedy.text.starts_with("allocate")).expect("another group");
-    assert!(remedy.text.ends_with("instead of `Tills`"), "{}", remedy.text);
+    assert!(remedy.text.starts_with("allocate group `POS`"), "{}", remedy.text);
     remedy.commands.iter().for_each(|command| drop(world.ok(command.clone())));
     assert_eq!(world.check("store:north-1 GET /v2/customers"), Reason::PermitGroup);
 }

@@ -135,7 +135,9 @@ fn ag_33_only_allocating_the_group_on_trial_ends_its_trial() {
     world.ok(allocate(&["north-1"], Some("Lean")));
     assert_eq!(groups(&world, "north-1"), (Some("lean"), None));
 
+    world.ok(observe(&["north-1"], "POS"));
     assert_warns(&mut world, observe(&["north-1"], "Lean"), "get no trial");
+    assert_eq!(groups(&world, "north-1"), (Some("lean"), Some("POS")));
     assert_warns(&mut world, observe_default("POS"), "gets no trial");
     assert_eq!(call(&world, "north-1", POINTS), (Verdict::Deny, false));
 }
@@ -145,7 +147,10 @@ fn ag_33_a_trial_is_enforced_only_where_it_runs_and_that_can_be_undone() {
     let mut world = world();
     world.ok(observe(&["north-1", "south-1"], "Lean"));
 
-    let entry = world.ok_row(end_trial(Enforce, "Lean", &["north-1", "north-2"]));
+    let enforcement = end_trial(Enforce, "Lean", &["north-1", "north-2"]);
+    assert_warns(&mut world.clone(), enforcement.clone(), "they stay as they are: `north-2`");
+
+    let entry = world.ok_row(enforcement);
     assert_eq!(groups(&world, "north-1"), (Some("lean"), None));
     assert_eq!(groups(&world, "north-2"), (None, None));
     assert_eq!(groups(&world, "south-1"), (None, Some("lean")));

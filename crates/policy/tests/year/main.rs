@@ -6,7 +6,7 @@
     reason = "a test that reaches beyond its own fixtures is to fail there"
 )]
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bailiwick_policy::command::Command;
 use bailiwick_policy::document::Document;
@@ -208,8 +208,25 @@ fn a_file_of_one_field_changes_that_field_of_a_lawful_org() {
         .expect("scopes")
         .values_mut()
         .for_each(|scope| scope["description"] = "Of another org".into());
-    let (mut applied, mut equal) = (BTreeMap::<String, usize>::new(), 0);
-    for _draw in 0..400 {
+    others["entities"]
+        .as_object_mut()
+        .expect("entities")
+        .values_mut()
+        .for_each(|entity| *entity = "Of another org".into());
+
+    let kinds = policy_files::exported(&year.mirror.state.orgs[ORG]);
+    let sections = kinds.as_object().expect("sections").iter();
+    let mut missing: BTreeSet<&String> = sections
+        .filter(|(_, section)| section.as_object().is_some_and(|objects| !objects.is_empty()))
+        .map(|(kind, _)| kind)
+        .collect();
+
+    let mut equal = 0;
+    for number in 0..2_000 {
+        if number >= 400 && missing.is_empty() {
+            break;
+        }
+
         let mut mirror = year.mirror.clone();
         let present = policy_files::exported(&mirror.state.orgs[ORG]);
         let draw = [rng.below(1 << 20), rng.below(1 << 20), rng.below(1 << 20)];
@@ -232,16 +249,7 @@ fn a_file_of_one_field_changes_that_field_of_a_lawful_org() {
             one.laid_over(&present),
             "{one:?}"
         );
-        *applied.entry(one.path[0].clone()).or_default() += 1;
+        missing.remove(&one.path[0]);
     }
-    let kinds = policy_files::exported(&year.mirror.state.orgs[ORG]);
-    let missing: Vec<&String> = kinds
-        .as_object()
-        .expect("sections")
-        .iter()
-        .filter(|(_, section)| section.as_object().is_some_and(|objects| !objects.is_empty()))
-        .map(|(kind, _)| kind)
-        .filter(|kind| !applied.contains_key(*kind))
-        .collect();
-    assert!(missing.is_empty() && equal > 0, "never applied: {missing:?}; applied: {applied:?}");
+    assert!(missing.is_empty() && equal > 0, "never applied: {missing:?}");
 }

@@ -20,9 +20,14 @@ fn custom(draw: &mut Draw<'_>) -> Option<GroupRef> {
         .map(|group| group.id.clone().into())
 }
 
+/// Without a default, observing would open stores, which an export cannot reproduce.
+fn has_default(draw: &Draw<'_>) -> bool {
+    draw.org.org.default_group.is_some()
+}
+
 pub fn allocate(draw: &mut Draw<'_>) -> Option<Command> {
     let group = if draw.rng.one_in(5) { None } else { Some(some(draw)?) };
-    let observe = group.is_some() && draw.rng.one_in(5);
+    let observe = group.is_some() && draw.rng.one_in(5) && has_default(draw);
     Some(Command::Allocate {
         org: draw.org(),
         stores: draw.stores(5),
@@ -117,7 +122,7 @@ pub fn reactivate(draw: &mut Draw<'_>) -> Option<Command> {
 
 pub fn set_default(draw: &mut Draw<'_>) -> Option<Command> {
     let group = if draw.rng.one_in(6) { None } else { Some(some(draw)?) };
-    let observe = group.is_some() && draw.rng.one_in(4);
+    let observe = group.is_some() && draw.rng.one_in(4) && has_default(draw);
     Some(Command::SetDefault { org: draw.org(), group, observe })
 }
 
