@@ -75,8 +75,8 @@ pub async fn collect(
     since: Tick,
 ) -> Result<(Vec<Vec<EndpointCalls>>, Coverage), Error> {
     let now = cx.now();
-    let since = since.max(Tick(now.0.saturating_sub(CALL_RETENTION_MS)));
-    let mut coverage = Coverage { since: since.min(now), gaps: Vec::new() };
+    let since = since.clamp(Tick(now.0.saturating_sub(CALL_RETENTION_MS)), now);
+    let mut coverage = Coverage { since, gaps: Vec::new() };
     if queries.iter().all(|query| query.callers.is_empty()) {
         return Ok((vec![Vec::new(); queries.len()], coverage));
     }

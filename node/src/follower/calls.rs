@@ -20,8 +20,9 @@ pub const UNREPORTED_CALLS_MAX: usize = if cfg!(test) { 1_000 } else { 250_000 }
 const REPORT_BYTES: usize = if cfg!(test) { 4_096 } else { 256 * 1_024 };
 /// The most that the encoding adds to the code of a caller or to the ID of an endpoint.
 const ENCODING_BYTES: usize = 24;
-/// How often new calls are reported.
-const REPORT_INTERVAL: Duration = Duration::from_secs(60);
+/// The least time between two reports of new calls. It is shorter than a poll without changes, so
+/// that each such poll is followed by a report.
+const REPORT_INTERVAL: Duration = Duration::from_secs(20);
 
 #[derive(Default)]
 pub struct UnreportedCalls {

@@ -13,6 +13,7 @@ use crate::tests::in_acme::{done, run};
 /// Two franchisees with a store and an admin each, and an application, 40 days after their creation.
 fn chain() -> Fake {
     let fake = Fake::acme();
+    fake.dead.set(Vec::new());
     for name in ["ash", "birch"] {
         for line in [
             format!("concept create {name} --name {name}"),

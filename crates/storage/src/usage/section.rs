@@ -117,7 +117,8 @@ pub(super) fn read_all(engine: &dyn Engine) -> Result<BTreeMap<Section, Vec<Sect
     Ok(sections)
 }
 
-#[cfg(all(test, feature = "rocksdb"))]
+#[cfg(test)]
+#[cfg(feature = "rocksdb")]
 mod tests {
     use std::path::Path;
 

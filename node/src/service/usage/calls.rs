@@ -59,11 +59,11 @@ impl CallLog {
     /// Collects and saves the calls at once, and then every minute. Never returns.
     pub async fn run(self: &Arc<Self>) {
         let mut ticks = ticker(Duration::from_millis(MINUTE_MS));
-        for minute in 0u64.. {
+        for minute in (0..PRUNE_MINUTES).cycle() {
             ticks.tick().await;
 
             // A node that has just started may still be rebuilding its state.
-            let prunes = minute % PRUNE_MINUTES == 60;
+            let prunes = minute == 60;
             self.update_and_save(move |log, table| {
                 if prunes {
                     table.prune(&log.views.policy().state, log.pdp.reader().now());
