@@ -52,7 +52,7 @@ async fn denials_on_other_nodes_are_explained_kept_and_erased() {
     assert_eq!((&group["count"], &group["stores"]), (&json!(2), &json!(1)), "{report}");
 
     progress.phase("a user is erased while a node that has denied them is down");
-    cli.expect(0, &["user", "create", USER, "--name", "Jane"]);
+    cli.expect(0, &["user", "create", USER, "--name", "Jane", "--place", "org"]);
     cli.expect(0, &["user", "suspend", USER, "--yes"]);
     cluster.equal().await;
     through(2).expect(3, &["check", &format!("user:{USER}"), "GET", "/v2/customers/42"]);

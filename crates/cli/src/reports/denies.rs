@@ -267,7 +267,7 @@ impl Render for DeniesView {
 fn group_cells(group: &DeniedGroup) -> Vec<String> {
     let latest = &group.latest;
     let request = if group.resource == DenialKey::UNKNOWN {
-        format!("unknown, such as {} {}", latest.method, latest.path)
+        format!("unknown, such as {} {} by {}", latest.method, latest.path, latest.subject)
     } else {
         format!("{} {}", group.method, group.resource)
     };

@@ -8,6 +8,7 @@ use bailiwick_policy::report::overview::LISTED;
 use bailiwick_rpc::api::{DENIES_MAX, Denial, DenialGroup, DenialKey, DenialsReply, DeniedSubject};
 
 use super::query::{GroupPart, Part, store_of};
+use super::row::EXAMPLES_MAX;
 
 /// A subject and a place.
 type Asker<'a> = (&'a str, Option<&'a str>);
@@ -81,12 +82,7 @@ impl<'a> Merged<'a> {
 
         for row in &group.rows {
             let asker = (row.subject.as_str(), row.place.as_deref());
-            let merged = self.rows.entry(asker).or_insert_with(|| row.clone());
-            let first = merged.first.min(row.first);
-            if (row.last, row.revision) > (merged.last, merged.revision) {
-                merged.clone_from(row);
-            }
-            merged.first = first;
+            self.rows.entry(asker).and_modify(|it| combine(it, row)).or_insert_with(|| row.clone());
         }
     }
 
@@ -116,6 +112,24 @@ impl<'a> Merged<'a> {
             latest: latest.clone(),
         }
     }
+}
+
+/// Combines two nodes' rows, apart from their counts. The later one supplies the request.
+fn combine(merged: &mut Denial, row: &Denial) {
+    let mut earlier = row.clone();
+    if (earlier.last, earlier.revision) > (merged.last, merged.revision) {
+        std::mem::swap(merged, &mut earlier);
+    }
+    merged.first = merged.first.min(earlier.first);
+
+    let request_of = |row: &Denial| format!("{} {}", row.method, row.path);
+    let shown = request_of(merged);
+    for request in [request_of(&earlier)].into_iter().chain(earlier.other_requests) {
+        if request != shown && !merged.other_requests.contains(&request) {
+            merged.other_requests.push(request);
+        }
+    }
+    merged.other_requests.truncate(EXAMPLES_MAX - 1);
 }
 
 fn counts_of<'a>(part: &'a Part, group: &'a GroupPart) -> impl Iterator<Item = (Asker<'a>, u64)> {

@@ -10,7 +10,7 @@ use super::timeline::{Period, Portion, Timeline};
 
 /// Maximum number of literal paths that a node keeps for one subject in a group of denials.
 // limits.md: node
-const EXAMPLES_MAX: usize = 4;
+pub(super) const EXAMPLES_MAX: usize = 4;
 /// Paths, subjects, places and methods are truncated to these lengths, because callers choose them.
 pub(super) const PATH_BYTES: usize = 256;
 pub(super) const SUBJECT_BYTES: usize = 128;

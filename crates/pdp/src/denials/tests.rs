@@ -259,6 +259,22 @@ fn nodes_add_up_their_counts_and_count_a_store_once() {
 }
 
 #[test]
+fn a_merged_row_has_the_paths_of_all_nodes() {
+    let parts = [("/x/1", 1), ("/x/2", 2)].map(|(path, after)| {
+        let mut row = row("/x", after);
+        row.add_example("GET", path, Revision(after));
+
+        let mut table = Table::new(Tick(START));
+        add(&mut table, "acme", TILL, row);
+        part(&table, "acme", Period::default())
+    });
+
+    let row = merge(&parts, 0).rows.remove(0);
+    assert_eq!((row.path.as_str(), row.first), ("/x/2", Tick(START + 1)));
+    assert_eq!(row.other_requests, ["GET /x", "GET /x/1"]);
+}
+
+#[test]
 fn hidden_rows_count_for_nothing() {
     let mut table = denied_at([HOUR]);
     add(&mut table, "acme", "till:s2/t1", row("/x", 0));

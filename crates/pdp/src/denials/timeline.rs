@@ -96,6 +96,9 @@ impl Timeline {
 
         let old_days = DAY.ended_by(&self.days, before(now, RETENTION));
         self.days.drain(..old_days);
+
+        self.hours.shrink_to_fit();
+        self.days.shrink_to_fit();
         old_hours + old_days > 0
     }
 
