@@ -98,11 +98,12 @@ impl Org {
         Self { default_group: group, default_observe: false, default_trial, ..self.clone() }
     }
 
-    /// The org after a request to observe a group as its default.
+    /// The org after a request to observe a group as its default. Observing the default itself ends
+    /// the default's trial, and unlike [`EndTrial`] leaves the stores' own trials alone.
     pub fn observing(&self, group: &GroupId) -> Self {
         match &self.default_group {
             None => Self { default_observe: true, ..self.with_default(Some(group.clone())) },
-            Some(default) if default == group => self.clone(),
+            Some(default) if default == group => Self { default_trial: None, ..self.clone() },
             Some(_) => Self { default_trial: Some(group.clone()), ..self.clone() },
         }
     }

@@ -138,7 +138,10 @@ fn ag_33_only_allocating_the_group_on_trial_ends_its_trial() {
     world.ok(observe(&["north-1"], "POS"));
     assert_warns(&mut world, observe(&["north-1"], "Lean"), "get no trial");
     assert_eq!(groups(&world, "north-1"), (Some("lean"), Some("POS")));
+
+    world.ok(observe_default("Lean"));
     assert_warns(&mut world, observe_default("POS"), "gets no trial");
+    assert_eq!(world.acme_state().org.default_trial, None);
     assert_eq!(call(&world, "north-1", POINTS), (Verdict::Deny, false));
 }
 
