@@ -30,7 +30,8 @@ fn shops() -> Fake {
         "access-group create Lean --grant Members=R --only Members=GET_/members/{id}",
         "access-group default set Wide",
         "user-group create Desk",
-        "access-control create Orders --scope order.order_read",
+        "access-control scope create acme.stock",
+        "access-control create Orders --scope acme.stock",
         "user-group controls add desk orders",
         "user create bob --name Bob --email bob@acme.example --place org",
         "user-group members add desk bob",
@@ -153,12 +154,12 @@ fn a_user_or_a_till_is_blocked_without_a_prompt() {
 fn a_users_loss_is_in_use_only_if_the_withdrawn_grant_was_used() {
     let fake = shops();
     let leave = "--org acme user-group members remove desk bob";
-    let membership = "user `bob` in user group `desk`";
+    let membership = "user:bob in user-group:desk";
     mark(&fake, "user `bob`");
     assert_eq!(usage_lines(&fake, leave)[0], format!("unused for the last 30 days: {membership}"));
     assert!(!asks(&fake, leave));
 
-    mark(&fake, membership);
+    mark(&fake, "user `bob` in user group `desk`");
     assert_eq!(usage_lines(&fake, leave)[0], format!("{membership}: used 5 min ago"));
     assert!(asks(&fake, leave));
 

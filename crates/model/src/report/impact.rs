@@ -121,7 +121,11 @@ impl ResourcePart {
 impl fmt::Display for ResourcePart {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let count = counted(self.endpoints, "endpoint");
-        write!(f, "{count} of {}: {}", self.name(), among(&self.examples, self.endpoints))
+        let examples = among(&self.examples, self.endpoints);
+        match self.resource {
+            Some(_) => write!(f, "{count} of {}: {examples}", self.name()),
+            None => write!(f, "{count} without a resource: {examples}"),
+        }
     }
 }
 

@@ -53,7 +53,7 @@ pub(crate) async fn add_usage(
     let mut usage = cx.run_blocking(assess).await?;
 
     if reply.impact.places.iter().any(|row| !row.opens) {
-        usage.caveats.push("users' work at what closes is not recorded".to_owned());
+        usage.caveats.push("users are not recorded by place".to_owned());
     }
     reply.usage = Some(Box::new(usage));
     Ok(())

@@ -184,10 +184,11 @@ fn the_preview_of_twelve_stores_fits_a_small_screen_and_can_be_expanded() {
         }
     }
     driver.press("A p");
-    assert_shows(
-        &driver,
-        &["✗ 12 stores and 36 tills lose access", "and 11 more", "active: yes → no"],
-    );
+    assert_shows(&driver, &["✗ 12 stores and 36 tills lose access", "unused for", "and 11 more"]);
+
+    // Only the changed fields are below the first page.
+    driver.size(80, 28);
+    assert_shows(&driver, &["active: yes → no"]);
     assert!(!driver.screen().contains("more lines"), "{}", driver.screen());
     driver.press("T");
     assert_shows(&driver, &["more lines"]);

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::ids::{EndpointId, Tick};
 use crate::report::calls::{Coverage, ago};
-use crate::report::wording::among;
+use crate::report::wording::{among, counted};
 
 /// The losses of a change, with what the nodes have recorded of their use.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
@@ -160,8 +160,10 @@ impl Loss {
             count @ 2.. if self.by_stores => format!("{verb} {when}, by {count} of these stores"),
             _named => format!("{verb} {when}, by {who}"),
         };
-        if let Some(first) = self.endpoint_examples.get(..1) {
-            usage += &format!(" ({})", among(first, self.endpoints));
+        match (self.endpoints, self.endpoint_examples.as_slice()) {
+            (0, _) => {}
+            (1, [only]) => usage += &format!(" ({only})"),
+            (count, _) => usage += &format!(" ({})", counted(count, "endpoint")),
         }
 
         match self.evidence {

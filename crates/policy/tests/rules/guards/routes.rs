@@ -37,6 +37,8 @@ const ABOUT_THE_REQUEST: &[&str] = &[
     "policy files contain no keys",
     // A transfer moves only the holders, and names what stays behind.
     "these rules stay with user group",
+    "may assign these groups, but",
+    "these groups may assign user group",
 ];
 
 /// How many changes were repeated by each route.

@@ -109,7 +109,7 @@ impl LostRights {
             marks.split_at_checked(self.withdrawn.len()).unwrap_or_default();
         for (marked, last) in self.withdrawn.iter().zip(of_withdrawn) {
             usage.losses.push(Loss {
-                what: marked.grant.to_string(),
+                what: describe(&marked.grant),
                 evidence: marked.evidence(*last, Evidence::PartlyLost, &coverage),
                 last: *last,
                 since: coverage.since.max(marked.since),
@@ -242,6 +242,26 @@ fn withdrawn(before: &Side<'_>, after: &Side<'_>, holder: &ObjectId, since: Tick
     let marked =
         |grant: &Used| Marked { grant: grant.clone(), is_whole: !remaining.contains(grant), since };
     affected.into_iter().map(marked).collect()
+}
+
+/// Names a grant by `type:id` references, as the rest of a preview does.
+fn describe(grant: &Used) -> String {
+    match grant {
+        Used::Owner(user) => format!("user:{user} as owner"),
+        Used::Membership(user, group) => format!("user:{user} in user-group:{group}"),
+        Used::Set(user, set, place) => format!("permission-set:{set} of user:{user} at {place}"),
+        Used::UserRole(user, role) => format!("role:{role} of user:{user}"),
+        Used::ApplicationRole(id, role) => format!("role:{role} of application:{id}"),
+        Used::ApplicationScope(id, scope) => format!("scope {scope} of application:{id}"),
+        Used::Control(group, id) => format!("access-control:{id} of user-group:{group}"),
+        Used::GroupSet(group, set, place) => {
+            format!("permission-set:{set} of user-group:{group} at {place}")
+        }
+        Used::Scope(control, scope) => format!("scope {scope} in access-control:{control}"),
+        Used::Permission(set, permission) => format!("{permission} in permission-set:{set}"),
+        Used::Right(role, right) => format!("privilege {right} in role:{role}"),
+        never_withdrawn => never_withdrawn.to_string(),
+    }
 }
 
 /// The place below the org that a grant of a user names.
