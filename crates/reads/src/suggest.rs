@@ -15,13 +15,20 @@ use bailiwick_policy::report::calls::{
     Caller, CallerSelection, CallerSet, CallsQuery, Coverage, EndpointCalls, Gap,
 };
 use bailiwick_policy::state::OrgState;
-use bailiwick_policy::suggest::{Comparison, from_usage, used_part};
+use bailiwick_policy::suggest::{Comparison, GroupRecords, from_usage, used_part};
 use bailiwick_rpc::api::{
     At, GroupUsage, GroupUsageRequest, PresentGroup, UsageSuggestReply, UsageSuggestRequest,
 };
+use futures::{StreamExt, TryStreamExt, stream};
 
 use crate::calls::{collect, default_since, select_callers};
 use crate::{Context, Read, Snapshot};
+
+/// The number of groups whose calls are requested from the nodes at once.
+const CONCURRENT_GROUPS: usize = 16;
+
+/// A group, and the callers for which it is in force.
+type Holders = (Arc<Group>, Vec<Caller>);
 
 impl Read for UsageSuggestRequest {
     fn size(&self) -> usize {
@@ -33,6 +40,10 @@ impl Read for UsageSuggestRequest {
         let scope = Scope::load(&cx, org, &at).await?;
         let now = scope.snapshot.now;
         let since = since.unwrap_or_else(|| default_since(now));
+        if since > now {
+            let message = "the period starts in the future: choose an earlier time";
+            return Err(Error::BadRequest(message.to_owned()));
+        }
         let is_cut = scope.may_hide_callers(&selection);
 
         let selecting = scope.clone();
@@ -68,24 +79,37 @@ impl Read for GroupUsageRequest {
         let since = Tick(now.0.saturating_sub(u64::from(self.days) * DAY_MS));
 
         let selecting = scope.clone();
-        let (groups, queries) = cx.run_blocking(move || selecting.query_each_group()).await?;
-        let (results, mut coverage) = collect(&cx, &scope.org, &queries, since).await?;
-        if coverage.gaps.contains(&Gap::NoRecords) {
-            return Err(Error::BadRequest(format!("{}: ask a cluster", coverage.describe(now))));
-        }
-        note_hidden_callers(&mut coverage, scope.may_hide_callers(&CallerSelection::default()));
+        let groups = cx.run_blocking(move || selecting.groups_in_force()).await?;
 
-        cx.run_blocking(move || {
-            let org = scope.org_state()?;
-            let view = &scope.snapshot.read.view;
-            let used = groups
-                .iter()
-                .zip(results)
-                .map(|(group, calls)| (group.id.clone(), used_part(view, org, group, &calls)));
-            Ok(GroupUsage { groups: used.collect(), coverage, now })
-        })
-        .await
+        // Each group has its own coverage, because a late follower concerns only some stores.
+        let records = stream::iter(groups)
+            .map(|(group, callers)| read_group(cx.clone(), scope.clone(), group, callers, since))
+            .buffer_unordered(CONCURRENT_GROUPS);
+        Ok(GroupUsage { groups: records.try_collect().await? })
     }
+}
+
+async fn read_group(
+    cx: Context,
+    scope: Arc<Scope>,
+    group: Arc<Group>,
+    callers: Vec<Caller>,
+    since: Tick,
+) -> Result<(GroupId, GroupRecords), Error> {
+    let now = scope.snapshot.now;
+    let queries = [CallsQuery { callers, endpoints: Vec::new() }];
+    let (mut results, mut coverage) = collect(&cx, &scope.org, &queries, since).await?;
+    if coverage.gaps.contains(&Gap::NoRecords) {
+        return Err(Error::BadRequest(format!("{}: ask a cluster", coverage.describe(now))));
+    }
+    note_hidden_callers(&mut coverage, scope.may_hide_callers(&CallerSelection::default()));
+
+    let calls = results.pop().unwrap_or_default();
+    cx.run_blocking(move || {
+        let used = used_part(&scope.snapshot.read.view, scope.org_state()?, &group, &calls);
+        Ok((group.id.clone(), GroupRecords { used, coverage, now }))
+    })
+    .await
 }
 
 /// An organisation at its present revision.
@@ -134,14 +158,12 @@ impl Scope {
         is_open_ended && !viewer.reads_all(self.snapshot.whole_state(), self.org.as_str())
     }
 
-    /// The visible groups that are in force, and a query for the visible callers of each.
-    fn query_each_group(&self) -> Result<(Vec<Arc<Group>>, Vec<CallsQuery>), Error> {
+    /// The visible groups that are in force, each with its visible callers.
+    fn groups_in_force(&self) -> Result<Vec<Holders>, Error> {
         let callers = self.select(&CallerSelection::default())?;
         let mut groups = by_group(self.org_state()?, &callers);
         groups.retain(|(group, _)| self.sees_group(&group.id));
-
-        let query = |callers| CallsQuery { callers, endpoints: Vec::new() };
-        Ok(groups.into_iter().map(|(group, callers)| (group.clone(), query(callers))).unzip())
+        Ok(groups)
     }
 
     /// Completes a reply that has its period.
@@ -165,7 +187,7 @@ impl Scope {
             .next()
             .is_some_and(|any| self.sees(&ObjectId::Resource(self.org.clone(), any.clone())));
         let comparison =
-            Comparison { present: present.as_ref().map(|(group, _)| &***group), sees_catalogue };
+            Comparison { present: present.as_ref().map(|(group, _)| &**group), sees_catalogue };
         let suggestion = from_usage(&self.snapshot.read.view, org, calls, narrow, comparison);
 
         let mut active = CallerSet::default();
@@ -189,11 +211,12 @@ impl Scope {
 }
 
 /// The callers that have a group, by the group in force.
-fn by_group<'a>(org: &'a OrgState, callers: &[Caller]) -> Vec<(&'a Arc<Group>, Vec<Caller>)> {
-    let mut groups = BTreeMap::<&GroupId, (&Arc<Group>, Vec<Caller>)>::new();
+fn by_group(org: &OrgState, callers: &[Caller]) -> Vec<Holders> {
+    let mut groups = BTreeMap::<&GroupId, Holders>::new();
     for caller in callers {
         if let Some(group) = group_in_force(org, caller) {
-            groups.entry(&group.id).or_insert_with(|| (group, Vec::new())).1.push(caller.clone());
+            let holders = groups.entry(&group.id).or_insert_with(|| (group.clone(), Vec::new()));
+            holders.1.push(caller.clone());
         }
     }
     groups.into_values().collect()

@@ -3,7 +3,7 @@
 
 mod recorded;
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 
 use bailiwick_decide::evaluate::MatchedEndpoint;
 use bailiwick_decide::index::{Index, decide};
@@ -38,7 +38,7 @@ pub fn suggest<'a>(
     narrow: bool,
 ) -> Suggestion {
     let matchable = org.endpoints.values().filter(|endpoint| endpoint.matchable);
-    let by_template: HashMap<(&str, &str), &EndpointId> =
+    let by_template: BTreeMap<(&str, &str), &EndpointId> =
         matchable.map(|it| ((&*it.method, &*it.template), &it.id)).collect();
 
     let mut needs = Needs::default();

@@ -145,6 +145,8 @@ pub enum Response {
     Lint(LintReply),
     Usage(UsageReply),
     Suggest(Box<UsageSuggestReply>),
+    /// Why there is nothing to suggest.
+    NoSuggestion(String),
     GroupUsage(GroupUsage),
     Matrix(Box<MatrixReply>),
     /// A page of holders, and the number of hidden users if it is the first page.

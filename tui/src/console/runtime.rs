@@ -12,7 +12,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use bailiwick_policy::ids::RequestId;
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
-use bailiwick_rpc::api::{RowsRequest, SubmitRequest, UsageReply, UsageRequest};
+use bailiwick_rpc::api::{ApiError, RowsRequest, SubmitRequest, UsageReply, UsageRequest};
 use bailiwick_rpc::call::{
     AuditEntryRequest, ExplainRequest, FailedNodesRequest, GetRequest, LastBackupRequest,
     LintRequest, ListRequest, OutcomeRequest, StatusRequest, VersionsRequest, WhoAmIRequest,
@@ -448,7 +448,12 @@ pub async fn request(api: &dyn Api, read: Read) -> Result<Response, CallError> {
             rights::load(api, request).await.map(Box::new).map(Response::Rights)
         }
         Read::Usage(request) => read_usage(api, request).await.map(Response::Usage),
-        Read::Suggest(request) => api.call(request).await.map(Box::new).map(Response::Suggest),
+        Read::Suggest(request) => match api.call(request).await {
+            Err(CallError::Api(error)) if error.code == ApiError::NOT_FOUND => {
+                Ok(Response::NoSuggestion(error.message))
+            }
+            result => result.map(Box::new).map(Response::Suggest),
+        },
         Read::GroupUsage(request) => api.call(request).await.map(Response::GroupUsage),
         Read::Attachments(request) => {
             attachments::read_all(api, request).await.map(Response::Attachments)

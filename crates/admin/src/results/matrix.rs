@@ -32,9 +32,6 @@ pub struct Matrix {
     pub place: Option<Place>,
     pub columns: Vec<Label>,
     pub rows: Vec<Row>,
-    /// If unused cells are marked: what the records of calls cover.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub coverage: Option<CoverageReport>,
 }
 
 /// A row of a matrix.
@@ -76,6 +73,9 @@ pub struct Label {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<String>")]
     pub change: Option<HeadingChange>,
+    /// For an access group whose unused cells are marked: what the records of its calls cover.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub coverage: Option<CoverageReport>,
 }
 
 impl From<Heading> for Label {
@@ -93,6 +93,7 @@ impl From<Heading> for Label {
             user_type: heading.user_type,
             offered: heading.offered.map(value::action_names),
             change: heading.change,
+            coverage: None,
         }
     }
 }
@@ -131,14 +132,17 @@ impl Matrix {
     pub fn mark_unused(&mut self, usage: &GroupUsage) {
         let Some(class) = self.kind.class() else { return };
 
-        for Row { label, cells } in &mut self.rows {
-            for (group, cell) in cells {
-                let row = (label.kind, label.id.as_str());
-                let access = usage.uncalled(group, class, row, cell.value.access);
-                cell.uncalled = access.map(|access| Uncalled { access, verdict: usage.verdict() });
+        for column in &mut self.columns {
+            let Some(records) = usage.groups.get(column.id.as_str()) else { continue };
+            column.coverage = Some(CoverageReport::new(&records.coverage, records.now));
+
+            for Row { label, cells } in &mut self.rows {
+                let Some(cell) = cells.get_mut(&column.id) else { continue };
+                let access = records.uncalled(class, (label.kind, &label.id), cell.value.access);
+                cell.uncalled =
+                    access.map(|access| Uncalled { access, verdict: records.verdict() });
             }
         }
-        self.coverage = Some(CoverageReport::new(&usage.coverage, usage.now));
     }
 
     /// The rows that stand for an object, rather than group other rows.
@@ -206,7 +210,6 @@ impl MatrixReader {
             place: self.query.place,
             columns: self.columns.into_values().collect(),
             rows: self.rows.into_values().collect(),
-            coverage: None,
         }
     }
 }

@@ -4,6 +4,7 @@
 pub(crate) mod actions;
 mod text;
 
+use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
 use std::path::Path;
 
@@ -11,6 +12,7 @@ use bailiwick_admin::results::matrix::{Matrix, MatrixReader};
 use bailiwick_policy::ids::Revision;
 use bailiwick_policy::impact::counted;
 use bailiwick_policy::report::matrix::{Folding, MatrixQuery};
+use bailiwick_policy::suggest::{GroupRecords, GroupUsage};
 use bailiwick_rpc::api::{At, GroupUsageRequest, MatrixRequest};
 use serde::Serialize;
 use serde_json::json;
@@ -68,7 +70,7 @@ pub(crate) async fn matrix(
 
     let mut remarks = Vec::new();
     if let Some(days) = flags.unused {
-        remarks.push(mark_unused(context, &mut matrix, days).await?);
+        remarks = mark_unused(context, &mut matrix, days).await?;
     }
     if flags.rows.is_empty() || flags.columns.is_empty() {
         remarks.extend(built_ins.hint().map(str::to_owned));
@@ -139,7 +141,7 @@ async fn mark_unused(
     context: &Context<'_>,
     matrix: &mut Matrix,
     days: u32,
-) -> Result<String, CliError> {
+) -> Result<Vec<String>, CliError> {
     if matrix.kind.class().is_none() {
         let message = "--unused applies only to access groups: use `audit usage --unused`";
         return Err(CliError::Usage(message.to_owned()));
@@ -148,7 +150,17 @@ async fn mark_unused(
     let request = GroupUsageRequest { org: Some(context.org().await?), days, at: context.at() };
     let usage = context.api.call(request).await?;
     matrix.mark_unused(&usage);
-    Ok(usage.describe())
+
+    let mut groups_by_meaning = BTreeMap::<String, Vec<&str>>::new();
+    for column in &matrix.columns {
+        let records = usage.groups.get(column.id.as_str());
+        let meaning = records.map_or(GroupUsage::UNMARKED.to_owned(), GroupRecords::describe);
+        groups_by_meaning.entry(meaning).or_default().push(&column.name);
+    }
+
+    let remark =
+        |(meaning, groups): (String, Vec<&str>)| format!("{}: {meaning}", groups.join(", "));
+    Ok(groups_by_meaning.into_iter().map(remark).collect())
 }
 
 /// Adds a byte order mark if needed. Without one, some spreadsheets assume a legacy encoding.

@@ -11,6 +11,8 @@ use crate::testing::{Fake, NOW};
 /// A month in which two stores and an application with the group Wide have made calls.
 fn with_calls() -> Fake {
     let fake = Fake::acme();
+    fake.dead.borrow_mut().clear();
+
     for line in [
         "endpoint create GET /v2/customers/{id} --resource Customer",
         "endpoint resource create Points",
@@ -65,7 +67,7 @@ fn ag_33_the_callers_the_period_and_the_granularity_select_the_grants() {
 fn the_printed_commands_create_the_group_and_try_it() {
     let fake = with_calls();
     let seen = done(&fake, "access-group suggest --group Wide --narrow");
-    assert_has(&seen.stdout, "3 stores and 1 application called 4 endpoints in the last 30 days");
+    assert_has(&seen.stdout, "3 stores and 1 application in the last 30 days need 4 endpoints");
     assert_has(&seen.stdout, "GET /v1/gone");
     assert_has(&seen.stderr, "no call is recorded for 1 of the 4 callers");
 
@@ -88,7 +90,7 @@ fn a_created_group_comes_with_its_coverage_and_the_next_step() {
     assert_has(&done(&fake, "access-group show Lean").stdout, "Customer (Data) Write");
 
     let young = done(&with_calls(), "access-group suggest north-7 --since 90d").stderr;
-    assert_has(&young, "records cover only the last 40 days");
+    assert_has(&young, "rare calls may be missing: records cover the last 40 days");
 }
 
 #[test]
@@ -98,6 +100,7 @@ fn a_suggestion_without_calls_or_callers_is_refused() {
         ("north-8", Exit::Failed, "no call is recorded for store:north-8"),
         ("--group Admin", Exit::Failed, "no store or application is selected"),
         ("--group Nonsense", Exit::Failed, "access group `Nonsense` not found"),
+        ("north-7 --since 2099-01-01", Exit::Failed, "starts in the future"),
         ("north-7 --as-of 1d", Exit::Usage, "--as-of applies only"),
         ("north-7 --log calls.csv", Exit::Usage, "cannot be used with"),
         ("north-7 --delimiter ;", Exit::Usage, "add --log FILE"),
@@ -140,7 +143,7 @@ fn the_matrix_marks_levels_and_endpoints_but_not_groups_that_nobody_has() {
 
     let seen = done(&fake, "policy matrix access-groups --columns Wide --unused");
     assert_has(&seen.stdout, "RW (Read unused)");
-    assert_has(&seen.stderr, "unused: records cover the last 30 days");
+    assert_has(&seen.stderr, "Wide: `unused` means not called in the last 30 days");
 
     let past =
         ["policy matrix access-groups --unused --as-of 2023-11-13", "policy matrix users --unused"];

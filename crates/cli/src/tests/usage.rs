@@ -96,7 +96,7 @@ fn an_object_of_any_kind_is_found_by_name_and_an_unknown_one_is_an_error() {
     let fake = used();
     done(&fake, "access-group create Till_lean --grant Customer=R");
     done(&fake, "store allocate north-7 --group till-lean");
-    let rows = |object: &str| done(&fake, &format!("audit usage --of {object}")).stdout;
+    let rows = |object: &str| done(&fake, &format!("--org acme audit usage --of {object}")).stdout;
 
     for (name, id) in [
         ("access-group:Till_lean", "access-group:till-lean"),

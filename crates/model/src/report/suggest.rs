@@ -61,7 +61,14 @@ pub struct EndpointUse {
 #[serde(default)]
 pub struct GroupUsage {
     /// A group that nobody has is missing, because a lack of calls says nothing about it.
-    pub groups: BTreeMap<GroupId, UsedPart>,
+    pub groups: BTreeMap<GroupId, GroupRecords>,
+}
+
+/// What the records say about one access group.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct GroupRecords {
+    pub used: UsedPart,
     pub coverage: Coverage,
     /// The end of the covered period.
     pub now: Tick,
@@ -100,16 +107,20 @@ impl CellChange {
 }
 
 impl GroupUsage {
+    /// What to say of a group that [`Self::groups`] lacks.
+    pub const UNMARKED: &str = "not marked: in force for no caller that you can see";
+}
+
+impl GroupRecords {
     /// The part of a matrix cell's access that no recorded call needs, if there is one. `row` is the
     /// kind and the ID of the cell's row.
     pub fn uncalled(
         &self,
-        group: &str,
         class: Class,
         (kind, row): (HeadingKind, &str),
         access: Access,
     ) -> Option<Access> {
-        let used = self.groups.get(group)?;
+        let used = &self.used;
         match (kind, access) {
             (HeadingKind::Resource, Access::Levels(granted)) => {
                 let is_cell = |cell: &&Grant| cell.class == class && cell.resource.as_str() == row;
@@ -131,7 +142,10 @@ impl GroupUsage {
 
     /// Explains [`Self::verdict`], with the coverage.
     pub fn describe(&self) -> String {
-        let meaning = if self.coverage.is_complete() { "" } else { " (may be in use)" };
-        format!("{}{meaning}: {}", self.verdict(), self.coverage.describe(self.now))
+        if self.coverage.is_complete() {
+            format!("`unused` means not called in {}", self.coverage.period(self.now))
+        } else {
+            format!("`unrecorded` may be in use: {}", self.coverage.describe(self.now))
+        }
     }
 }

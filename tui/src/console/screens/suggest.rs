@@ -67,7 +67,7 @@ pub static SCREEN: Screen = Screen {
             .rowless(),
     ],
     age_query: Some(SUGGESTION),
-    awaits: |model| (request(model).is_some() && reply(model).is_none()).then_some(SUGGESTION),
+    awaits: |model| (request(model).is_some() && response(model).is_none()).then_some(SUGGESTION),
     queries,
     focus: |model| Focus::Rows(reply(model).map_or(0, draw::row_count)),
     draw: draw::draw,
@@ -99,6 +99,7 @@ fn open(model: &mut Model, _: &mut Effects) {
 
     model.suggest.source = Some((callers, name));
     model.suggest.origin = model.view;
+    model.suggest.is_by_cell = false;
     model.requests.forget(SUGGESTION);
     model.requests.replies.remove(&SUGGESTION);
     model.cursors.remove(&View::Suggest);
@@ -125,16 +126,18 @@ fn queries(model: &Model) -> Result<Vec<Query>, String> {
     Ok(Vec::from_iter(request(model).map(query)))
 }
 
-/// The suggestion, unless it is for another period or granularity.
-fn reply(model: &Model) -> Option<&UsageSuggestReply> {
-    let (Read::Suggest(asked), Response::Suggest(reply)) = model.requests.reply(SUGGESTION)? else {
-        return None;
-    };
+/// The response, unless it is for another period or granularity.
+fn response(model: &Model) -> Option<&Response> {
+    let (Read::Suggest(asked), response) = model.requests.reply(SUGGESTION)? else { return None };
 
     let Suggest { since, is_by_cell, .. } = &model.suggest;
     let is_current =
         asked.narrow != *is_by_cell && asked.since == since.as_ref().map(|(since, _)| *since);
-    is_current.then_some(&**reply)
+    is_current.then_some(response)
+}
+
+fn reply(model: &Model) -> Option<&UsageSuggestReply> {
+    if let Response::Suggest(reply) = response(model)? { Some(reply) } else { None }
 }
 
 fn has_grants(model: &Model) -> Result<(), &'static str> {

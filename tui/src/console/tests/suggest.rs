@@ -41,7 +41,7 @@ fn one_key_on_a_group_shows_the_suggestion_and_enter_stages_it() {
     driver.press("H");
     let shown = [
         "Suggested from Self-checkout, by endpoint",
-        "11 stores called 3 endpoints",
+        "calls of 11 stores in less than a minute need 3 endpoints",
         "Coupon Read+Write Read narrowed",
         "Product Read · removed",
         "GET /v2/coupons/{code}",
@@ -64,7 +64,7 @@ fn marked_stores_and_a_period_limit_the_calls() {
     select(&mut driver, "2", "store:north-24,north-44");
 
     driver.press("* H");
-    assert_shows(&driver, &["Suggested from 2 stores", "called 1 endpoint"], &[]);
+    assert_shows(&driver, &["Suggested from 2 stores", "need 1 endpoint"], &[]);
 
     driver.press("@").type_text("soon").press("enter");
     assert!(driver.model.overlay.is_some(), "an invalid period keeps the form open");
@@ -80,7 +80,7 @@ fn without_recorded_calls_nothing_can_be_staged() {
     select(&mut driver, "4", "Admin");
 
     driver.press("H");
-    assert_shows(&driver, &["no call is recorded"], &[]);
+    assert_shows(&driver, &["Nothing to suggest", "No call is recorded"], &["not_found"]);
 
     driver.press("enter");
     assert!(driver.model.overlay.is_none() && driver.model.stage.edits.is_empty());
@@ -93,7 +93,11 @@ fn an_admin_gets_a_suggestion_from_their_own_stores_only() {
     select(&mut driver, "4", "Self-checkout");
 
     driver.press("H");
-    assert_shows(&driver, &["1 store called 2 endpoints", "you cannot see"], &["/v2/coupons"]);
+    assert_shows(
+        &driver,
+        &["calls of 1 store", "need 2 endpoints", "you cannot see"],
+        &["/v2/coupons"],
+    );
 }
 
 #[test]
@@ -102,7 +106,7 @@ fn the_matrix_says_unused_only_if_the_records_are_complete() {
     select(&mut driver, "5", "Coupon");
 
     driver.press("|").type_text("Self-checkout").press("enter H");
-    assert_shows(&driver, &["×Rw", "Write unused", "records cover"], &[]);
+    assert_shows(&driver, &["×Rw", "Write unused", "not called in"], &[]);
 
     driver.world.dead.borrow_mut().push(3);
     driver.press("R");

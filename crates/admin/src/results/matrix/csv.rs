@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use bailiwick_policy::report::matrix::HeadingKind;
 
-use super::{Cell, Matrix};
+use super::{Cell, Label, Matrix};
 use crate::cell;
 use crate::export::CsvError;
 
@@ -31,10 +31,8 @@ impl Matrix {
             let (id, title) = (row.label.id.as_str(), row.label.title());
             let parent = row.label.parent.as_deref().unwrap_or_default();
             let parent = section_names.get(parent).copied().unwrap_or(parent);
-            let cells = self.columns.iter().map(|column| row.cells.get(&column.id));
-            let texts: Vec<String> = cells
-                .map(|cell| cell.map(|cell| self.describe(cell, id)).unwrap_or_default())
-                .collect();
+            let text = |column: &Label| Some(describe(row.cells.get(&column.id)?, id, column));
+            let texts = Vec::from_iter(self.columns.iter().map(|it| text(it).unwrap_or_default()));
             let mut unwritten: Vec<&str> = texts.iter().map(String::as_str).collect();
             loop {
                 let parts = unwritten.iter_mut().map(take_part);
@@ -46,18 +44,18 @@ impl Matrix {
         }
         writer.into_inner().map_err(|error| csv::Error::from(error.into_error()).into())
     }
+}
 
-    fn describe(&self, cell: &Cell, row: &str) -> String {
-        let mut current = cell.value.describe(row);
-        if let Some((uncalled, coverage)) = cell.uncalled.as_ref().zip(self.coverage.as_ref()) {
-            current = format!("{current} ({uncalled} since {})", coverage.since);
-        }
+fn describe(cell: &Cell, row: &str, column: &Label) -> String {
+    let mut current = cell.value.describe(row);
+    if let Some((uncalled, coverage)) = cell.uncalled.as_ref().zip(column.coverage.as_ref()) {
+        current = format!("{current} ({uncalled} since {})", coverage.since);
+    }
 
-        match &cell.earlier {
-            None => current,
-            Some(earlier) if **earlier == cell.value => format!("{current} (endpoints changed)"),
-            Some(earlier) => format!("{current} (was: {})", earlier.describe(row)),
-        }
+    match &cell.earlier {
+        None => current,
+        Some(earlier) if **earlier == cell.value => format!("{current} (endpoints changed)"),
+        Some(earlier) => format!("{current} (was: {})", earlier.describe(row)),
     }
 }
 

@@ -125,20 +125,21 @@ pub fn derived_description(reply: &UsageSuggestReply) -> String {
     format!("derived from the calls of {callers} since {}", Timestamp(reply.coverage.since))
 }
 
-/// What the suggestion is based on, as in `5 stores called 12 endpoints in the last 30 days`.
+/// What the suggestion is based on, as in `the calls of 5 stores in the last 30 days need 12
+/// endpoints`.
 pub fn describe_basis(reply: &UsageSuggestReply) -> String {
     let suggestion = &reply.suggestion;
     let granted: usize = suggestion.cells.iter().map(|cell| cell.calls.len()).sum();
 
     format!(
-        "{} called {} in {}",
+        "the calls of {} in {} need {}",
         describe_callers(reply.stores, reply.applications),
-        counted((granted + suggestion.left.len()) as u64, "endpoint"),
-        reply.coverage.period(reply.now)
+        reply.coverage.period(reply.now),
+        counted((granted + suggestion.left.len()) as u64, "endpoint")
     )
 }
 
-/// Counts the cells by their change, as in `cells: 2 narrowed, 7 removed`.
+/// Counts the cells by their change, as in `2 narrowed, 7 removed`.
 pub fn describe_changes(reply: &UsageSuggestReply) -> String {
     let describe = |change: CellChange| match count_cells(reply, change) {
         0 => None,
@@ -146,11 +147,7 @@ pub fn describe_changes(reply: &UsageSuggestReply) -> String {
     };
 
     let counts = Vec::from_iter(CellChange::ALL.into_iter().filter_map(describe));
-    if counts.is_empty() {
-        "no cell is needed".to_owned()
-    } else {
-        format!("cells: {}", counts.join(", "))
-    }
+    if counts.is_empty() { "none".to_owned() } else { counts.join(", ") }
 }
 
 /// Why the group may deny calls that are needed, or permit more than the present one.
@@ -161,8 +158,8 @@ pub fn caveats(reply: &UsageSuggestReply) -> Vec<String> {
     if !reply.coverage.is_complete() {
         caveats.push(format!("calls may be missing: {}", reply.coverage.describe(reply.now)));
     } else if reply.coverage.since > reply.since {
-        let period = reply.coverage.period(reply.now);
-        caveats.push(format!("records cover only {period}, so rare calls may be missing"));
+        let records = reply.coverage.describe(reply.now);
+        caveats.push(format!("rare calls may be missing: {records}"));
     }
     if reply.idle > 0 {
         caveats.push(format!("no call is recorded for {} of the {callers} callers", reply.idle));

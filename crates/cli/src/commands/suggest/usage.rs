@@ -63,7 +63,7 @@ impl Render for View {
         let present = self.reply.present.as_ref().map_or("no group", |group| group.name.as_str());
 
         text.line(describe_basis(&self.reply));
-        text.line(format!("compared with {present}, {}", describe_changes(&self.reply)));
+        text.line(format!("cells compared with {present}: {}", describe_changes(&self.reply)));
         if !suggestion.cells.is_empty() {
             text.line("");
             let header = ["cell", "present", "suggested", "change", "last"];

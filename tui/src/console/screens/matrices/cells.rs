@@ -66,7 +66,7 @@ impl Source for Cells<'_> {
         let before = match staged {
             Some(edit) if edit.overwrites.is_some() => Some(Span::styled("▲", theme.warn)),
             Some(_) => Some(Span::styled("±", theme.changed)),
-            None => change_mark(theme, at).or_else(|| uncalled.and(unused::mark(self.model))),
+            None => change_mark(theme, at).or_else(|| unused::mark(self.model, at)),
         };
         let after = if access == Access::None { None } else { limit_mark(theme, at) };
         Some(GridCell { value, before, after, is_selected: self.is_in_range(point) })

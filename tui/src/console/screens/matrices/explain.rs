@@ -206,8 +206,8 @@ fn facts(model: &Model, at: Located<'_>) -> Vec<Fact> {
     facts.extend(expiry_fact(model, at));
     facts.extend(describe::source_names(at).map(|names| ("Through", names, theme.text)));
     facts.extend(last_use(model, at).map(|when| ("Last used", when, theme.text)));
-    if let Some((part, usage)) = unused::describe(model, at).zip(unused::usage(model)) {
-        let coverage = usage.coverage.describe(usage.now);
+    if let Some((part, records)) = unused::describe(model, at).zip(unused::records(model, at)) {
+        let coverage = records.coverage.describe(records.now);
         facts.push(("Usage", format!("{part}: {coverage}"), theme.warn));
     }
     if let Err(why) = edit::check_editable(at) {

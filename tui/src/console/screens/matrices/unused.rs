@@ -2,10 +2,11 @@
 
 use bailiwick_admin::results::matrix::Uncalled;
 use bailiwick_policy::report::matrix::Access;
+use bailiwick_policy::suggest::GroupRecords;
 use bailiwick_rpc::api::{GroupUsage, GroupUsageRequest, UNUSED_DAYS};
 use ratatui::text::Span;
 
-use super::pane::Located;
+use super::pane::{self, Located};
 use super::{GROUP_USAGE, current, current_mut};
 use crate::console::screens::prelude::*;
 
@@ -38,41 +39,54 @@ pub fn query(model: &Model) -> Option<Query> {
 }
 
 /// The usage, unless it predates this console's last change, or its refresh has failed.
-pub fn usage(model: &Model) -> Option<&GroupUsage> {
+fn usage(model: &Model) -> Option<&GroupUsage> {
     let (asked, Response::GroupUsage(usage)) = model.requests.reply(key(model))? else {
         return None;
     };
     (*asked == read(model)? && model.requests.error(key(model)).is_none()).then_some(usage)
 }
 
+/// The records of a cell's group.
+pub fn records<'a>(model: &'a Model, at: Located<'_>) -> Option<&'a GroupRecords> {
+    usage(model)?.groups.get(at.column.id.as_str())
+}
+
 /// The part of a cell's access that no recorded call needs.
 pub fn uncalled(model: &Model, at: Located<'_>) -> Option<Access> {
     let row = (at.row.kind, at.row.id.as_str());
-    usage(model)?.uncalled(&at.column.id, at.kind.class()?, row, at.cell.value.access)
+    records(model, at)?.uncalled(at.kind.class()?, row, at.cell.value.access)
 }
 
 /// The sign before a cell that has such a part.
-pub fn mark(model: &Model) -> Option<Span<'static>> {
-    let sign = if usage(model)?.coverage.is_complete() { "×" } else { "?" };
-    Some(Span::styled(sign, model.theme.warn))
+pub fn mark(model: &Model, at: Located<'_>) -> Option<Span<'static>> {
+    let records = uncalled(model, at).and(records(model, at))?;
+    Some(Span::styled(sign(records), model.theme.warn))
+}
+
+fn sign(records: &GroupRecords) -> &'static str {
+    if records.coverage.is_complete() { "×" } else { "?" }
 }
 
 /// Names that part, as in `Write unused`.
 pub fn describe(model: &Model, at: Located<'_>) -> Option<String> {
-    let verdict = usage(model)?.verdict();
+    let verdict = records(model, at)?.verdict();
     Some(Uncalled { access: uncalled(model, at)?, verdict }.to_string())
 }
 
-/// The line that replaces the legend: what the sign means, and what the records cover.
+/// The line that replaces the legend: what the marks of the selected cell's group mean.
 pub fn legend(model: &Model) -> Option<TextLine> {
     let theme = &model.theme;
-    if !current(model).options.marks_unused {
-        return None;
-    }
+    let at = pane::selected(model).filter(|_| current(model).options.marks_unused)?;
 
-    Some(match (usage(model).zip(mark(model)), model.requests.error(key(model))) {
-        (Some((usage, mark)), _) => (format!("{mark} r w {}", usage.describe()), theme.warn),
-        (None, Some(error)) => (format!("▲ cannot mark the unused cells: {error}"), theme.warn),
-        (None, None) => ("◌ reading the recorded calls…".to_owned(), theme.dim),
+    if let Some(error) = model.requests.error(key(model)) {
+        return Some((format!("▲ cannot mark the unused cells: {error}"), theme.warn));
+    }
+    Some(match (usage(model), records(model, at)) {
+        (None, _) => ("◌ reading the recorded calls…".to_owned(), theme.dim),
+        (Some(_), None) => (GroupUsage::UNMARKED.to_owned(), theme.dim),
+        (Some(_), Some(records)) => {
+            let meaning = records.describe().replace('`', "");
+            (format!("{} r w {meaning}", sign(records)), theme.warn)
+        }
     })
 }

@@ -6,13 +6,13 @@ use bailiwick_policy::report::matrix::{Access, CellValue, Fraction};
 use bailiwick_policy::suggest::{CellChange, EndpointUse, SuggestedCell};
 use bailiwick_rpc::api::UsageSuggestReply;
 
-use super::{SUGGESTION, reply};
+use super::{SUGGESTION, reply, response};
 use crate::console::screens::prelude::*;
 use crate::console::screens::records::styled::padded;
 use crate::console::widgets::grid::shorten;
 use crate::sentence::capitalised;
 
-/// The lines below the table, for the calls of the selected row.
+/// The lines below the table, for the calls of the selected row and their title.
 const DETAIL_LINES: u16 = 4;
 /// The lines that the table keeps however much there is to say above it.
 const TABLE_LINES_MIN: u16 = 5;
@@ -48,14 +48,17 @@ pub(super) fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
 
     let Some(reply) = reply(model) else {
         let inner = canvas.titled(area, &title, "", true);
-        let error = model.requests.error(SUGGESTION);
-        return absent(
-            canvas,
-            inner,
-            &error.cloned().map_or(Load::Loading, Load::Failed),
-            false,
-            ("", ""),
-        );
+        if let Some(Response::NoSuggestion(why)) = response(model) {
+            return canvas.centered(
+                inner,
+                "Nothing to suggest",
+                model.theme.text,
+                &capitalised(why),
+            );
+        }
+
+        let load = model.requests.error(SUGGESTION).cloned().map_or(Load::Loading, Load::Failed);
+        return absent(canvas, inner, &load, false, ("", ""));
     };
 
     let summary = folded(summary(model, reply), usize::from(area.width.saturating_sub(2)));
@@ -73,10 +76,16 @@ pub(super) fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     ];
     let entries = entries(reply);
     let cursor = model.cursor(View::Suggest);
-    Table::new(&title, &columns, true)
-        .rows(canvas, list, &entries, Some(cursor), |_, entry| row(model, reply, entry));
+    Table { note: describe_changes(reply), ..Table::new(&title, &columns, true) }.rows(
+        canvas,
+        list,
+        &entries,
+        Some(cursor),
+        |_, entry| row(model, reply, entry),
+    );
 
     if let Some(entry) = entries.get(cursor.at) {
+        let detail = canvas.titled(detail, "Calls", "", false);
         let lines = detail_lines(model, reply, entry, usize::from(detail.height));
         canvas.lines(padded(detail, 1), &lines);
     }
@@ -94,11 +103,7 @@ fn split(area: Rect, summary_lines: usize) -> [Rect; 3] {
 
 fn summary(model: &Model, reply: &UsageSuggestReply) -> Vec<TextLine> {
     let theme = &model.theme;
-    let facts = format!(
-        "{}. {}.",
-        capitalised(&describe_basis(reply)),
-        capitalised(&describe_changes(reply))
-    );
+    let facts = capitalised(&describe_basis(reply));
 
     let warnings = caveats(reply).into_iter().map(|it| format!("▲ {}", capitalised(&it)));
     [(facts, theme.text)].into_iter().chain(warnings.map(|it| (it, theme.warn))).collect()
