@@ -431,29 +431,4 @@ mod tests {
         (700..1_000).for_each(|store| traffic.call(store, 7));
         assert_eq!(traffic.take(), ((700..1_000).map(|store| (store, 7)).collect(), 0));
     }
-
-    #[test]
-    fn no_call_is_lost_while_lines_are_collected_and_released() {
-        let traffic = Traffic::new(ACTIVE_CALLERS_MAX);
-        let calls_of = |thread: usize| {
-            let endpoints = (0..100).map(move |round| 2 * round + thread);
-            endpoints.flat_map(|endpoint| (0..300).map(move |store| (store, endpoint)))
-        };
-
-        let mut collected = BTreeSet::new();
-        std::thread::scope(|scope| {
-            let traffic = &traffic;
-            let threads = [0, 1].map(|thread| {
-                scope.spawn(move || calls_of(thread).for_each(|(it, at)| traffic.call(it, at)))
-            });
-            while !threads.iter().all(|thread| thread.is_finished()) {
-                traffic.calls.start_minute();
-                collected.extend(traffic.take().0);
-            }
-        });
-        collected.extend(traffic.take().0);
-
-        let lost = calls_of(0).chain(calls_of(1)).find(|call| !collected.contains(call));
-        assert_eq!(lost, None);
-    }
 }

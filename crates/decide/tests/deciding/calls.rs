@@ -7,12 +7,13 @@ use bailiwick_decide::evaluate::{codes, evaluate};
 use bailiwick_decide::index::Index;
 use bailiwick_decide::recent_uses::RecentUses;
 use bailiwick_fixtures::scenes::*;
-use bailiwick_fixtures::world::{World, endpoints, id};
-use bailiwick_model::access::Class;
+use bailiwick_fixtures::world::{World, empty_state, endpoints, id};
+use bailiwick_model::access::{Class, Level};
 use bailiwick_model::ids::{EndpointId, OrgCode};
 use bailiwick_model::report::calls::Caller;
 use bailiwick_model::request::{Request, Subject, Verdict};
 use bailiwick_model::state::State;
+use itertools::iproduct;
 use proptest::collection::vec;
 use proptest::prelude::*;
 
@@ -97,4 +98,42 @@ fn uncollected_calls_keep_their_endpoint_when_endpoints_are_renumbered() {
     let expected = ["GET /v2/cards", "GET /v2/customers"]
         .map(|endpoint| (id("acme"), Caller::Store(id("north-1")), id(endpoint)));
     assert_eq!(take(&recent), BTreeSet::from(expected));
+}
+
+#[test]
+fn no_call_is_lost_while_callers_are_collected_and_released() {
+    let stores = Vec::from_iter((0..300).map(|number| format!("s{number}")));
+    let paths = Vec::from_iter((0..100).map(|number| format!("/p{number}")));
+
+    let mut state = empty_state();
+    state.put(&org("acme", true, Some("Admin")));
+    state.put(&group("acme", "Admin", true, true, &[]));
+    state.put(&resource("acme", "Points"));
+    stores.iter().for_each(|code| state.put(&store("acme", code, true, None)));
+    for path in &paths {
+        state.put(&endpoint("acme", "GET", path, Some("Points"), Class::Data, Level::Read));
+    }
+
+    // Each call is made only once, and both threads write to the lines of all stores.
+    let index = Index::build(&state);
+    let recent = RecentUses::new(5);
+    let call_everywhere = |paths: &[String]| {
+        for (path, code) in iproduct!(paths, &stores) {
+            let request = Request::call("acme", Subject::Store(code), "GET", path);
+            decide_noting(&index, &request, &recent);
+        }
+    };
+
+    let mut collected = BTreeSet::new();
+    std::thread::scope(|scope| {
+        let halves = paths.chunks(paths.len() / 2);
+        let threads = Vec::from_iter(halves.map(|half| scope.spawn(move || call_everywhere(half))));
+        while !threads.iter().all(|thread| thread.is_finished()) {
+            recent.forget();
+            collected.extend(take(&recent));
+        }
+    });
+    collected.extend(take(&recent));
+
+    assert_eq!(collected.len(), stores.len() * paths.len());
 }
