@@ -34,6 +34,7 @@ pub mod index;
 pub mod names;
 pub mod reason;
 pub mod recent_uses;
+mod seed;
 pub mod selection;
 mod view;
 

@@ -15,10 +15,9 @@ use std::hash::Hasher;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
 use bailiwick_model::request::{Ask, Request, Subject};
-use foldhash::SharedSeed;
-use foldhash::fast::FoldHasher;
 
 use crate::index::{RecentCalls, Trace};
+use crate::seed::Seed;
 
 /// Fingerprints in a bucket: a cache line. Fewer would push each other out long before the table is
 /// full.
@@ -36,7 +35,7 @@ struct Bucket([AtomicU64; WAYS]);
 
 /// A table of recently recorded uses, and the calls that have not been collected yet.
 pub struct RecentUses {
-    seed: SharedSeed,
+    seed: Seed,
     /// Buckets in use, minus one. The number doubles when an eighth of the slots' number has been
     /// recorded, so that at most a quarter of the slots are taken. Half of the fingerprints then
     /// belong to another bucket, and count as new once more.
@@ -57,7 +56,7 @@ impl RecentUses {
     /// Creates an empty table. Callers must not know the seed.
     pub fn new(seed: u64) -> Self {
         Self {
-            seed: SharedSeed::from_u64(seed),
+            seed: Seed::new(seed),
             mask: AtomicUsize::new(BUCKETS_FIRST - 1),
             noted: AtomicUsize::new(0),
             buckets: (0..BUCKETS).map(|_| Bucket::default()).collect(),
@@ -90,20 +89,15 @@ impl RecentUses {
     /// Records the use of something by its name, such as a credential. Returns whether it was new.
     #[inline]
     pub fn is_new_name(&self, name: &str) -> bool {
-        let mut hasher = self.hasher();
+        let mut hasher = self.seed.hasher(0);
         hasher.write_u8(0xff);
         hasher.write(name.as_bytes());
         self.note(hasher.finish())
     }
 
-    #[inline]
-    fn hasher(&self) -> FoldHasher<'_> {
-        FoldHasher::with_seed(0, &self.seed)
-    }
-
     /// Hashes the parts of a request that decide which grants it uses.
     fn fingerprint(&self, request: &Request<'_>, trace: Trace) -> u64 {
-        let mut hasher = self.hasher();
+        let mut hasher = self.seed.hasher(0);
         hasher.write(request.org.as_bytes());
 
         let (kind, id) = match request.subject {
@@ -228,6 +222,7 @@ mod tests {
         );
         assert!(uses.is_new(&request(Subject::User("s/u")), Trace::default()), "another user");
         assert!(uses.is_new_name("pos") && !uses.is_new_name("pos"));
+        assert!(uses.is_new_name("k3") && uses.is_new_name("k33"));
         uses.forget();
         assert!(uses.is_new(&asked, Trace::default()) && uses.is_new_name("pos"));
     }

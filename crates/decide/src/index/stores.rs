@@ -9,14 +9,13 @@ use std::hash::Hasher;
 use std::sync::Arc;
 
 use bailiwick_model::ids::TillCode;
-use foldhash::SharedSeed;
-use foldhash::quality::FoldHasher;
 use imbl::OrdMap;
 
 use super::bucket::{self, Key, PackedBucket, Record, Tills};
 use super::persistent_vec::{BLOCK, PersistentVec};
 use super::prefetch;
 use super::usage_bits::{MARKS, Marked, UsageBits};
+use crate::seed::Seed;
 
 /// Stores per bucket, on average.
 const LOAD: usize = 16;
@@ -41,7 +40,7 @@ type Row = Arc<[Bucket; BLOCK]>;
 
 #[derive(Clone, Debug)]
 pub struct StoreTable {
-    seed: SharedSeed,
+    seed: Seed,
     /// The buckets, in rows.
     rows: PersistentVec<Row>,
     buckets: usize,
@@ -365,7 +364,7 @@ pub struct Builder {
 impl Builder {
     pub fn new(seed: u64) -> Self {
         let subjects = StoreTable {
-            seed: SharedSeed::from_u64(seed),
+            seed: Seed::new(seed),
             rows: PersistentVec::new([]),
             buckets: 0,
             stores: 0,
@@ -443,8 +442,8 @@ fn packed(key: Key<'_>, record: Option<Record>, tills: Tills<'_>) -> Option<Vec<
 }
 
 #[inline(always)]
-fn hash(seed: &SharedSeed, key: Key<'_>) -> u64 {
-    let mut hasher = FoldHasher::with_seed(u64::from(key.org), seed);
+fn hash(seed: &Seed, key: Key<'_>) -> u64 {
+    let mut hasher = seed.hasher(key.org);
     hasher.write(key.store);
     hasher.finish()
 }
