@@ -8,6 +8,7 @@ use bailiwick_policy::selector::FIELD_KEYS;
 
 use crate::import::converting::notes::Notes;
 use crate::import::reading::table::Table;
+use crate::import::recognising::columns::TRIAL;
 use crate::import::recognising::header::Header;
 use crate::import::recognising::kind::ImportKind;
 use crate::import::recognising::layout::Layout;
@@ -15,8 +16,7 @@ use crate::import::recognising::syntax::OptionSyntax;
 use crate::import::spelling::{did_you_mean, have_same_letters, is_password, letters};
 
 /// The columns of a store export that describe the store's state, which no label should copy.
-const STATE_COLUMNS: [&str; 6] =
-    ["active", "access_group", "via", "observing", "break_glass", "trial"];
+const STATE_COLUMNS: [&str; 5] = ["active", "access_group", "via", "observing", "break_glass"];
 
 pub(super) struct LabelColumn {
     pub key: LabelKey,
@@ -112,7 +112,7 @@ fn spare_columns<'a>(
     let names = header.names.iter().map(String::as_str).enumerate();
     names.filter(move |(index, name)| {
         let is_read = header.reads(*index);
-        let is_state = is_export && STATE_COLUMNS.contains(name);
+        let is_state = is_export && (STATE_COLUMNS.contains(name) || *name == TRIAL);
         !(name.is_empty() || is_read || is_state || is_password(name) || layout.ignores(name))
     })
 }
