@@ -346,7 +346,8 @@ impl Render for CheckResult {
             if view.stale {
                 text.line("stale: the node cannot confirm that this policy is still current");
             }
-            if let Some(reason) = &decision.would_deny {
+            // An answer in words says so itself.
+            if let Some(reason) = decision.would_deny.as_ref().filter(|_| view.answer.is_empty()) {
                 text.line(format!("would deny: {reason} (the store has a trial, or is open)"));
             }
         }
