@@ -78,7 +78,7 @@ fn operations_are_unique_and_declare_the_parameters_of_their_paths() {
 fn a_response_can_gain_fields_but_a_request_cannot() {
     let is_closed =
         |name: &str| DOCUMENT["components"]["schemas"][name]["additionalProperties"] == false;
-    assert_eq!(["Allocation", "AllocationInput"].map(is_closed), [false, true]);
+    assert_eq!(["Allocation", "AllocationBody"].map(is_closed), [false, true]);
 }
 
 #[test]

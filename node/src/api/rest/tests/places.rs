@@ -169,7 +169,7 @@ async fn ag_33_a_trial_is_enforced_or_dropped_at_some_stores_or_everywhere() {
     let start = json!({"stores": ["s1", "s2", "s3", "s4"], "group": "POS", "observe": true});
     node.send("POST bulk/allocate-stores", start).await.expect(200);
     assert_eq!(node.call("GET reports/overview").await.json["trials"][0]["stores"], 4);
-    node.send("POST bulk/enforce-trial", json!({"group": "POS"})).await.expect(422);
+    node.send("POST bulk/enforce-trial", json!({"group": "POS"})).await.invalid("stores");
 
     let ids = async |query: &str| node.call(&format!("GET stores?{query}")).await.ids().join(" ");
     for (action, body, enforced, on_trial) in [
