@@ -23,7 +23,7 @@ use tokio::sync::Semaphore;
 use super::testing::{Fixture, Key, QUOTAS};
 use super::*;
 
-const BROWSE: [&str; 38] = [
+const BROWSE: [&str; 40] = [
     "preview",
     "validate_rows",
     "inverse",
@@ -37,6 +37,8 @@ const BROWSE: [&str; 38] = [
     "object_history",
     "diff",
     "suggest",
+    "suggest_from_usage",
+    "group_usage",
     "lint",
     "who_can",
     "matrix",
