@@ -196,6 +196,10 @@ async fn break_glass_needs_a_reason_and_survives_a_rename() {
     node.send("POST break-glass?reason=Outage", body).await.expect(200);
     node.send("PATCH stores/s1", json!({"name": "Renamed"})).await.expect(200);
     node.send("PATCH stores/s1", json!({"trial": "Instore"})).await.expect(200);
+    for trial in [json!("Admin"), json!(null)] {
+        let body = json!({"group": "POS", "observe": false, "trial": trial});
+        node.send("PUT stores/s1/access-group", body).await.expect(200);
+    }
     assert_eq!(node.call("GET break-glass").await.ids(), ["s1"]);
     let running = node.call("GET break-glass/s1").await.json;
     assert_has(&running, &json!({"group": "POS", "before": null}));

@@ -142,9 +142,21 @@ async fn set(
     update: Update,
     Json(body): Json<AllocationBody>,
 ) -> Result<Written<Allocation>, Problem> {
-    let commands = Reallocation::from(body).of_store(&store.org, &path.code.0)?;
-    let command = Compound { org: store.org, commands, attachments: Vec::new() }.into_command();
-    let submitted = update.act(&store.id, command).await?;
+    let to_command = |reallocation: Reallocation| -> Result<Command, Problem> {
+        let commands = reallocation.of_store(&store.org, &path.code.0)?;
+        Ok(Compound { org: store.org.clone(), commands, attachments: Vec::new() }.into_command())
+    };
+
+    let reallocation = Reallocation::from(body);
+    let submitted = if reallocation.names_trial() {
+        let derive = async {
+            let current = allocation_of(&update.current(&store.id).await?).unwrap_or_default();
+            to_command(reallocation.keeping(current))
+        };
+        update.submit_with(derive).await?
+    } else {
+        update.act(&store.id, to_command(reallocation)?).await?
+    };
     Ok(submitted.written(|applied| Shown::object(applied, &store.id, allocation_of)))
 }
 

@@ -96,6 +96,18 @@ impl From<AllocationBody> for Reallocation {
 }
 
 impl Reallocation {
+    pub fn names_trial(&self) -> bool {
+        !self.trial.is_keep()
+    }
+
+    /// Does not allocate the group in force again, which would make break-glass access permanent.
+    pub fn keeping(mut self, current: Allocation) -> Self {
+        if !current.observe && self.group == current.group.map(reference) {
+            self.observe = self.observe.filter(|observe| *observe);
+        }
+        self
+    }
+
     pub fn of_store(self, org: &OrgCode, store: &StoreCode) -> Result<Vec<Command>, Problem> {
         self.check("trial")?;
         let Self { group, observe, trial } = self;
