@@ -95,6 +95,20 @@ fn losses_in_use_come_first_and_the_others_are_folded() {
 }
 
 #[test]
+fn the_calls_of_a_suspended_store_are_not_called_unused() {
+    let fake = shops();
+    call(&fake, "north-8", "POST /otp", DAY_MS);
+    done(&fake, "--org acme store suspend north-8");
+
+    for line in
+        [&format!("{TIGHTEN} north-8"), "--org acme access-group edit Wide --grant OTP=none"]
+    {
+        let usage = usage_lines(&fake, line).join("\n");
+        assert_has(&usage, "OTP Write may be in use: called 24 h ago, by store:north-8");
+    }
+}
+
+#[test]
 fn nothing_is_called_unused_beyond_the_records() {
     let fake = shops();
     done(&fake, "--org acme endpoint create GET /gifts/{id}/wrap --resource Gifts");

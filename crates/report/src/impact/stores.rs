@@ -12,7 +12,7 @@ use bailiwick_decide::evaluate::MatchedEndpoint;
 use bailiwick_model::access::{Class, Levels};
 use bailiwick_model::ids::*;
 use bailiwick_model::limits::EXAMPLES_MAX;
-use bailiwick_model::object::Group;
+use bailiwick_model::object::{Group, Store};
 use bailiwick_model::report::impact::{ImpactRow, OPEN_SUFFIX, ResourcePart};
 use bailiwick_model::state::{ClassKey, Members, OrgState};
 
@@ -91,7 +91,8 @@ pub fn rows(
 /// Some stores that lose the same calls. A class is enumerated only as far as it is read.
 pub type LosingStores<'a> = (Fates, Box<dyn Iterator<Item = &'a StoreCode> + 'a>);
 
-/// Returns the stores that lose any call, themselves or at a till, now or later. Each occurs once.
+/// Returns the stores that lose any call, themselves or at a till, now or later. Each occurs once,
+/// and a closed one again for what it will lack when it reopens.
 pub fn losing<'a>(
     before: &Side<'a>,
     after: &Side<'a>,
@@ -127,8 +128,37 @@ pub fn losing<'a>(
         losing.push((fates(before, after, calls, [&transition]), Box::new(stores)));
     }
 
+    for (transition, stores) in reopenings(old, new, &singles) {
+        let fates = fates(before, after, calls, [&transition]).deferred();
+        losing.push((fates, Box::new(stores.into_iter())));
+    }
+
     losing.retain(|(fates, _)| fates.has_loss());
     losing
+}
+
+/// Returns the closed stores by the transitions that they would make if they were open.
+fn reopenings<'a>(
+    old: &'a OrgState,
+    new: &OrgState,
+    singles: &BTreeSet<&'a StoreCode>,
+) -> BTreeMap<Transition, Vec<&'a StoreCode>> {
+    let classes = old.members.iter().filter(|(_, members)| members.stores > members.stores_active);
+    let of_classes = classes.flat_map(|(class, _)| stores_of_class(old, class, false));
+    let candidates: BTreeSet<&StoreCode> = of_classes.chain(singles.iter().copied()).collect();
+
+    let mut alike: BTreeMap<Transition, Vec<&StoreCode>> = BTreeMap::new();
+    for code in candidates {
+        cancel::checkpoint();
+        if let Some((was, is)) = old.stores.get(code).zip(new.stores.get(code))
+            && !old.is_open(was)
+        {
+            let from = lasting_allocation(old, was);
+            let to = lasting_allocation(new, is);
+            alike.entry(Transition { later: true, from, to }).or_default().push(code);
+        }
+    }
+    alike
 }
 
 /// What becomes of the calls of a store whose members make these transitions.
@@ -253,12 +283,15 @@ fn allocation_at(
         org.tills.get(&(code.clone(), till.clone())).filter(|till| till.active)?;
     }
 
-    let ended = org.overrides.get(code).is_some_and(|running| running.until <= at);
-    let (group, observe) = if ended {
-        org.group_after_break_glass(store)
-    } else {
-        (store.group.clone(), store.observe)
-    };
+    if org.overrides.get(code).is_some_and(|running| running.until <= at) {
+        return lasting_allocation(org, store);
+    }
+    store.group.clone().map(|group| (group, store.observe)).or_else(|| default_allocation(org))
+}
+
+/// The allocation of a store while it is open, after any break-glass.
+fn lasting_allocation(org: &OrgState, store: &Store) -> Allocation {
+    let (group, observe) = org.group_after_break_glass(store);
     group.map(|group| (group, observe)).or_else(|| default_allocation(org))
 }
 

@@ -313,7 +313,10 @@ fn play(mut world: World, steps: &[Step], tally: &mut Tally) -> Result<(), TestC
             continue;
         }
         has_same_templates &= !objects().any(|it| matches!(it, Object::Endpoint(_)));
-        let is_plain = has_same_templates && !objects().any(|it| matches!(it, Object::Till(_)));
+        let org = world.acme_state();
+        let is_plain = has_same_templates
+            && !objects().any(|it| matches!(it, Object::Till(_)))
+            && made.iter().all(|it| org.is_open(&org.stores[&it.call.store]));
 
         let can_sign_in = |it: &&str| Viewer::of_credential(&world.state, &id(it)).is_some();
         for viewer in [OPERATOR, STORE_ADMIN].into_iter().filter(can_sign_in) {

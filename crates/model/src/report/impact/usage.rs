@@ -171,7 +171,9 @@ impl Loss {
             Evidence::OtherTemplate => {
                 format!("{what} may be in use: {usage}, under a template that is edited or split")
             }
-            Evidence::PartlyLost => format!("{what} may be in use: {usage}, but only partly lost"),
+            Evidence::PartlyLost => {
+                format!("{what} may be in use: {usage}, but lost partly or later")
+            }
             Evidence::Active => format!("{what} may be in use: {who} last active {when}"),
             Evidence::NotUsed | Evidence::Incomplete => format!("{what} may be in use: {usage}"),
         }

@@ -45,6 +45,12 @@ impl Fates {
         self.kept.extend(is_kept.then(|| template.clone()));
     }
 
+    /// The fates if the losses take effect only later, so that none is certain.
+    pub fn deferred(mut self) -> Self {
+        self.kept.extend(self.lost.iter().cloned());
+        self
+    }
+
     pub fn has_loss(&self) -> bool {
         !self.lost.is_empty()
     }
