@@ -64,6 +64,15 @@ pub fn default_since(now: Tick) -> Tick {
     Tick(now.0.saturating_sub(CALLS_PERIOD_MS))
 }
 
+/// The start of the period that a user has asked for, or of the default one.
+pub(crate) fn start_of_period(since: Option<Tick>, now: Tick) -> Result<Tick, Error> {
+    if since.is_some_and(|since| since > now) {
+        let message = "the period starts in the future: choose an earlier time";
+        return Err(Error::BadRequest(message.to_owned()));
+    }
+    Ok(since.unwrap_or_else(|| default_since(now)))
+}
+
 /// For each query, the endpoints that its callers have called since a time, sorted by ID.
 ///
 /// The viewer must see the organisation. Callers that are hidden from it have no calls, and are a

@@ -21,7 +21,7 @@ use bailiwick_rpc::api::{
 };
 use futures::{StreamExt, TryStreamExt, stream};
 
-use crate::calls::{collect, default_since, select_callers};
+use crate::calls::{collect, select_callers, start_of_period};
 use crate::{Context, Read, Snapshot};
 
 /// The number of groups whose calls are requested from the nodes at once.
@@ -39,11 +39,7 @@ impl Read for UsageSuggestRequest {
         let Self { org, callers: selection, since, narrow, at } = self;
         let scope = Scope::load(&cx, org, &at).await?;
         let now = scope.snapshot.now;
-        let since = since.unwrap_or_else(|| default_since(now));
-        if since > now {
-            let message = "the period starts in the future: choose an earlier time";
-            return Err(Error::BadRequest(message.to_owned()));
-        }
+        let since = start_of_period(since, now)?;
         let is_cut = scope.may_hide_callers(&selection);
 
         let selecting = scope.clone();
@@ -106,7 +102,8 @@ async fn read_group(
 
     let calls = results.pop().unwrap_or_default();
     cx.run_blocking(move || {
-        let used = used_part(&scope.snapshot.read.view, scope.org_state()?, &group, &calls);
+        let view = &scope.snapshot.read.view;
+        let used = used_part(view, scope.org_state()?, &group, &calls, coverage.since);
         Ok((group.id.clone(), GroupRecords { used, coverage, now }))
     })
     .await
@@ -161,8 +158,20 @@ impl Scope {
     /// The visible groups that are in force, each with its visible callers.
     fn groups_in_force(&self) -> Result<Vec<Holders>, Error> {
         let callers = self.select(&CallerSelection::default())?;
-        let mut groups = by_group(self.org_state()?, &callers);
+        let org = self.org_state()?;
+        let mut groups = by_group(org, &callers);
         groups.retain(|(group, _)| self.sees_group(&group.id));
+
+        // A store with break-glass access will need its own group again.
+        for (id, code) in org.groups_awaited() {
+            let caller = Caller::Store(code.clone());
+            if callers.binary_search(&caller).is_ok()
+                && let Some((_, holders)) = groups.iter_mut().find(|(group, _)| group.id == *id)
+                && !holders.contains(&caller)
+            {
+                holders.push(caller);
+            }
+        }
         Ok(groups)
     }
 

@@ -77,6 +77,7 @@ fn the_period_and_the_gaps_are_stated() {
 
     assert!(notes("ash-1").contains("1 store selected: records cover the last 30 days\n"));
     assert!(notes("ash-1 --since 90d").contains("the last 40 days"), "the store is no older");
+    assert!(run(&fake, "audit calls --since 2090-01-01").stderr.contains("starts in the future"));
 
     fake.dead.set(vec![3]);
     assert!(notes("ash-1").contains("the last 30 days, but node 3 did not respond"));

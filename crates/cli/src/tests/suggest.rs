@@ -150,6 +150,34 @@ fn the_matrix_marks_levels_and_endpoints_but_not_groups_that_nobody_has() {
     assert!(past.iter().all(|line| bailiwick(&fake, line).exit != Exit::Done));
 }
 
+/// What the matrix marks as unused in a cell of Wide.
+fn unused_in_wide(fake: &Fake, resource: &str) -> serde_json::Value {
+    let json = done(fake, "policy matrix access-groups --json --unused 30").json();
+    let row = json["rows"].as_array().unwrap().iter().find(|it| it["id"] == resource).unwrap();
+    row["cells"]["wide"]["uncalled"]["access"].clone()
+}
+
+#[test]
+fn a_store_with_break_glass_access_still_counts_for_its_own_group() {
+    let fake = with_calls();
+    let before = (grants(&fake, "--group Wide"), unused_in_wide(&fake, "Customer"));
+
+    done(&fake, "access-group break-glass north-7 east-1 --group Admin --for 1h --reason outage");
+    assert_eq!((grants(&fake, "--group Wide"), unused_in_wide(&fake, "Customer")), before);
+}
+
+#[test]
+fn an_endpoint_that_may_have_taken_over_recorded_calls_is_not_marked_unused() {
+    let fake = with_calls();
+    done(&fake, "endpoint resource create Lists");
+    done(&fake, "endpoint create DELETE /v2/lists --resource Lists");
+    done(&fake, "access-group edit Wide --grant Lists=W");
+    assert!(!unused_in_wide(&fake, "Lists").is_null());
+
+    done(&fake, "endpoint create DELETE /v2/customers/all --resource Lists");
+    assert!(unused_in_wide(&fake, "Lists").is_null());
+}
+
 #[test]
 fn decision_logs_give_a_group_that_is_never_presented_as_complete() {
     let fake = with_calls();

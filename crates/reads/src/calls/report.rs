@@ -7,7 +7,7 @@ use bailiwick_policy::report::calls::{Caller, CallsQuery, EndpointCalls};
 use bailiwick_policy::state::State;
 use bailiwick_rpc::api::{CalledEndpoint, CallsReply, CallsRequest};
 
-use super::{collect, default_since, select_callers};
+use super::{collect, select_callers, start_of_period};
 use crate::{Context, Read};
 
 /// The number of callers that a row names.
@@ -39,7 +39,7 @@ impl Read for CallsRequest {
         }
 
         let query = CallsQuery { callers, endpoints: Vec::new() };
-        let since = self.since.unwrap_or_else(|| default_since(snapshot.now));
+        let since = start_of_period(self.since, snapshot.now)?;
         let (results, coverage) = collect(&cx, &org, std::slice::from_ref(&query), since).await?;
 
         let mut reply = CallsReply::default();

@@ -6,6 +6,7 @@ use bailiwick_pdp::Error;
 use bailiwick_policy::authority::visibility::{Viewer, visible};
 use bailiwick_policy::ids::{GroupId, ObjectId, OrgCode, StoreCode};
 use bailiwick_policy::name::{abbreviate, fold};
+use bailiwick_policy::object::Store;
 use bailiwick_policy::report::calls::{Caller, CallerSelection};
 use bailiwick_policy::selector::{SelectorError, select_stores};
 use bailiwick_policy::state::{OrgState, State};
@@ -61,15 +62,19 @@ fn matching(
 
     if let Some(text) = &selection.group {
         let group = find_group(state, viewer, org, text)?;
-        stores.retain(|code| {
-            let in_force = org.stores.get(code).and_then(|store| org.effective_group(store));
-            in_force.is_some_and(|(it, _)| it.id == *group)
-        });
+        stores.retain(|code| org.stores.get(code).is_some_and(|it| has_group(org, it, group)));
         applications.retain(|it| it.group.as_ref() == Some(group));
     }
 
     let applications = applications.into_iter().map(|it| Caller::Application(it.id.clone()));
     Ok(stores.into_iter().map(Caller::Store).chain(applications).collect())
+}
+
+/// Whether a group is in force at a store, or will be again when its break-glass access ends.
+fn has_group(org: &OrgState, store: &Store, group: &GroupId) -> bool {
+    let (lasting, _) = org.group_after_break_glass(store);
+    let default = org.org.default_group.as_ref();
+    [&store.group, &lasting].into_iter().any(|own| own.as_ref().or(default) == Some(group))
 }
 
 /// Finds a visible access group by its ID, or else by its name.

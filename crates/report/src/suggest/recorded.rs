@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bailiwick_decide::PolicyView;
 use bailiwick_model::access::{Grant, Levels};
-use bailiwick_model::ids::EndpointId;
+use bailiwick_model::ids::{EndpointId, Tick};
 use bailiwick_model::object::{Endpoint, Group};
-use bailiwick_model::path::unheard_of;
+use bailiwick_model::path::{method_and_parts, takes_calls, unheard_of};
 use bailiwick_model::report::calls::EndpointCalls;
 use bailiwick_model::report::matrix::window::{Access, CellValue, Fraction};
 use bailiwick_model::request::Reason;
@@ -62,18 +62,24 @@ pub fn from_usage(
     UsageSuggestion { grants, cells, left }
 }
 
-/// The part of a group that permits the recorded calls of its stores and applications.
+/// The part of a group that permits, or may permit, the calls that its stores and applications have
+/// made since a time.
 pub fn used_part(
     view: &PolicyView,
     org: &OrgState,
     group: &Group,
     calls: &[EndpointCalls],
+    since: Tick,
 ) -> UsedPart {
     let ids = calls.iter().filter_map(|calls| current_endpoint(view, org, &calls.endpoint).ok());
+    let called = Vec::from_iter(ids.filter_map(|id| org.endpoints.get(id)));
+    let successors = org.endpoints.values().filter(|newer| {
+        newer.meta.updated_at > since && called.iter().any(|older| succeeds(newer, older))
+    });
 
     let mut needs = Needs::default();
     let mut endpoints = BTreeSet::new();
-    for endpoint in ids.filter_map(|id| org.endpoints.get(id)) {
+    for endpoint in called.iter().copied().chain(successors) {
         let Some(resource) = &endpoint.resource else { continue };
         let usable = group.levels(resource, endpoint.class) & endpoint.needed();
 
@@ -83,6 +89,12 @@ pub fn used_part(
         }
     }
     UsedPart { cells: needs.grants(org, false), endpoints }
+}
+
+/// Whether an endpoint may now get some of the calls that were recorded under an older one.
+fn succeeds(newer: &Endpoint, older: &Endpoint) -> bool {
+    newer.meta.updated_at > older.meta.created_at
+        && takes_calls(&method_and_parts(newer.id.as_str()), &method_and_parts(older.id.as_str()))
 }
 
 /// The endpoint that gets the calls of a recorded one. It is another if that has been removed.

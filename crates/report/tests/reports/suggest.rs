@@ -218,7 +218,7 @@ proptest! {
         let granted = with_group(&world(), &grants);
 
         let view = PolicyView::new(granted.state.clone());
-        let used = used_part(&view, granted.acme_state(), granted.group("Derived"), &recorded(&called));
+        let used = used_part(&view, granted.acme_state(), granted.group("Derived"), &recorded(&called), Tick(u64::MAX));
 
         let before = permitted(&world(), &grants);
         let after = permitted(&world(), &used.cells);
