@@ -16,7 +16,8 @@ const MAIN_TEXT_WIDTH_MIN: usize = 30;
 const KEYS: [&str; 5] = ["id", "node", "subject", "method", "path"];
 /// The columns that say what a row is about, or without which it would claim too much.
 const MAIN_TEXTS: [&str; 6] = ["at", "change", "changed", "if", "limit", "obligations"];
-const IMPORTANT: [&str; 6] = ["access_group", "active", "name", "revoked", "state", "status"];
+const IMPORTANT: [&str; 7] =
+    ["access_group", "active", "count", "name", "revoked", "state", "status"];
 const TIMES: [&str; 3] = ["due", "last", "time"];
 const INCIDENTAL: [&str; 10] = [
     "address",
@@ -34,6 +35,8 @@ const INCIDENTAL: [&str; 10] = [
 const FINDING: &str = "finding";
 /// The key that can be of any length. If it does not fit beside the other keys, it follows its row.
 const PATH: &str = "path";
+/// The column that describes a request. It is no key even as the first one, so it can be shortened.
+const REQUEST: &str = "request";
 
 /// How much a reader needs a column, the most first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -112,6 +115,7 @@ impl Column {
 impl Priority {
     fn of(index: usize, title: &str, is_empty: bool) -> Self {
         match title {
+            REQUEST => Self::Main,
             _ if index == 0 && !TIMES.contains(&title) => Self::Key,
             _ if is_empty => Self::Empty,
             _ if KEYS.contains(&title) => Self::Key,

@@ -34,7 +34,7 @@ const ASK_AGAIN: Duration = Duration::from_secs(2);
 /// How long following goes on without an answer, unless `--deadline` says otherwise.
 const SILENCE_MAX: Duration = Duration::from_secs(60);
 
-const GROUP_COLUMNS: [&str; 6] = ["request", "count", "stores", "reason", "access group", "last"];
+const GROUP_COLUMNS: [&str; 6] = ["request", "count", "stores", "reason", "access_group", "last"];
 const ROW_COLUMNS: [&str; 8] =
     ["last", "count", "subject", "method", "path", "reason", "revision", "first"];
 
