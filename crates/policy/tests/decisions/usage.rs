@@ -268,35 +268,34 @@ fn what_rests_on_one_grant_falls_with_it() {
     let mut taken = BTreeSet::new();
     let mut fell = BTreeSet::new();
     let mut revoke_each = |state: &State, request: Request<'_>| {
-                let used = used_by(state, &request);
-                for kind in used.iter().map(Used::kind).collect::<BTreeSet<_>>() {
-                    let of_kind: Vec<&Used> =
-                        used.iter().filter(|used| used.kind() == kind).collect();
-                    let revoked = of_kind.iter().try_fold(state.clone(), |state, grant| {
-                        without(&state, request.org, grant)
-                    });
-                    let Some(after) = revoked else { continue };
-                    taken.insert(kind);
-                    let left = used_by(&after, &request);
-                    assert!(
-                        of_kind.iter().all(|grant| !left.contains(*grant)),
-                        "{request:?} still uses {kind}: {left:?}"
-                    );
-                    let before: Decision = evaluate::decide(state, &request);
-                    let now = evaluate::decide(&after, &request);
-                    let observed = before.would_deny.is_some();
-                    let observes = now.would_deny.is_some();
-                    if falls(&used, kind, request.subject) && !observes && !observed {
-                        assert_eq!(
-                            now.verdict(),
-                            Verdict::Deny,
-                            "{request:?} without {of_kind:?}: {now:?}"
-                        );
-                    }
-                    if now.verdict() == Verdict::Deny {
-                        fell.insert(kind);
-                    }
-                }
+        let used = used_by(state, &request);
+        for kind in used.iter().map(Used::kind).collect::<BTreeSet<_>>() {
+            let of_kind: Vec<&Used> = used.iter().filter(|used| used.kind() == kind).collect();
+            let revoked = of_kind
+                .iter()
+                .try_fold(state.clone(), |state, grant| without(&state, request.org, grant));
+            let Some(after) = revoked else { continue };
+            taken.insert(kind);
+            let left = used_by(&after, &request);
+            assert!(
+                of_kind.iter().all(|grant| !left.contains(*grant)),
+                "{request:?} still uses {kind}: {left:?}"
+            );
+            let before: Decision = evaluate::decide(state, &request);
+            let now = evaluate::decide(&after, &request);
+            let observed = before.would_deny.is_some();
+            let observes = now.would_deny.is_some();
+            if falls(&used, kind, request.subject) && !observes && !observed {
+                assert_eq!(
+                    now.verdict(),
+                    Verdict::Deny,
+                    "{request:?} without {of_kind:?}: {now:?}"
+                );
+            }
+            if now.verdict() == Verdict::Deny {
+                fell.insert(kind);
+            }
+        }
     };
 
     let mut runner = TestRunner::deterministic();
