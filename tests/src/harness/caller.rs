@@ -191,14 +191,6 @@ impl Caller {
         call!(self, check, CheckClient, "check", check_many(request))
     }
 
-    /// Decides several without recording them as calls or denials.
-    pub async fn check_assuming(
-        &self,
-        request: AssumedChecksRequest,
-    ) -> Result<AssumedChecksReply, CallFailed> {
-        self.read(request).await
-    }
-
     /// Decides one check, and explains the decision.
     pub async fn explain(&self, request: CheckRequest) -> Result<ExplainReply, CallFailed> {
         call!(self, check, CheckClient, "check", explain(request))

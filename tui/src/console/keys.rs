@@ -633,6 +633,7 @@ mod tests {
             ("compare-matrix", "compare"),
             ("pick-group", "matrix"),
             ("again", "refresh"),
+            ("explain-denial", "explain"),
             ("filter", "palette"),
         ];
         let map = Keymap::default();

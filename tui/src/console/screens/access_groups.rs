@@ -84,7 +84,7 @@ pub static SCREEN: Screen = Screen {
         own(text("default", 13, 13, 3), default_group_marker),
         own(text("grants", 14, 26, 2), grants_cell),
         own(figure("stores", 6, 1), |_, item| count(store_counts(item).total()).into()),
-        own(figure("trial", 5, 1), trial_cell),
+        own(figure("trial", 5, 4), trial_cell),
         own(text("share", 10, 20, 6), share_cell),
         own(figure("explicit", 8, 7), |_, item| count(store_counts(item).explicit).into()),
         own(figure("inherited", 9, 7), |_, item| count(store_counts(item).inherited).into()),

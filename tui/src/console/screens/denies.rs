@@ -74,12 +74,13 @@ const KEYS: &[Binding] = &[
     repair::ALLOW,
     trials::ENFORCE_EVERYWHERE,
     Binding::new(
-        "explain",
+        "explain-denial",
         "x",
         "Explain",
         "Explain the last denial of the row, with the change that caused it",
         |model, _| explain::open(model, View::Explain),
-    ),
+    )
+    .when(has_selection),
     trials::DROP_EVERYWHERE,
 ];
 

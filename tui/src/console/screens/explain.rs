@@ -505,6 +505,8 @@ fn set_date(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), Strin
     set_request(model, CheckRequest { at, ..model.explain.question.clone() });
     model.explain.time = time;
     model.explain.assumes_pending = false;
+    // An error about another time no longer applies.
+    model.toast = None;
     Ok(())
 }
 

@@ -1,7 +1,7 @@
 //! Trials of access groups (AG-33): the keys that enforce and drop them, at some stores or
 //! everywhere. `allocate` and `access_groups` start them.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
 use bailiwick_policy::ids::{OrgCode, StoreCode, Tick};
 use bailiwick_policy::limits::ALLOCATE_STORES_MAX;
@@ -10,8 +10,9 @@ use bailiwick_policy::trial::{EndTrial, TrialEnd};
 use bailiwick_rpc::api::ClusterVersion;
 
 use super::denies;
-use super::marks::{self, chosen, in_reach};
+use super::marks::{chosen, in_reach};
 use super::prelude::*;
+use super::stores::as_store;
 use crate::console::stage::GroupLabel;
 use crate::sentence::{self, Names};
 
@@ -95,36 +96,22 @@ fn group_to_end<'a>(model: &Model, row: &'a Item, end: TrialEnd) -> Option<&'a G
 /// Stages the end of each trial that the chosen stores have.
 fn end_at_stores(model: &mut Model, end: TrialEnd) {
     let Some(org) = model.org.clone() else { return };
-
-    let mut stores_by_group = BTreeMap::<GroupLabel, Vec<StoreCode>>::new();
-    for row in chosen(model) {
-        if let (Item::Store { store, .. }, Some(group)) = (row, group_to_end(model, row, end)) {
-            stores_by_group.entry(group.clone()).or_default().push(store.code.clone());
-        }
-    }
+    let groups = BTreeSet::from_iter(chosen(model).filter_map(|row| group_to_end(model, row, end)));
 
     let mut edits = Vec::new();
-    for (group, stores) in &stores_by_group {
+    for group in groups {
+        // A row without a trial may be out of date, so the node decides whether its store has one.
+        let rows =
+            chosen(model).filter(|row| group_to_end(model, row, end).is_none_or(|it| it == group));
+        let stores = Vec::from_iter(rows.filter_map(as_store).map(|store| store.code.clone()));
+
         for batch in stores.chunks(ALLOCATE_STORES_MAX) {
             edits.push(ending(model, &org, group, end, Some(batch.to_vec())));
         }
     }
 
-    let skipped = chosen(model).count() - stores_by_group.values().map(Vec::len).sum::<usize>();
-    let text = describe_staged(&edits, skipped);
-    let result = edits.into_iter().try_for_each(|edit| model.stage.put(edit).map(drop));
-    marks::staged(model, result, text);
-}
-
-fn describe_staged(edits: &[Staged], skipped: usize) -> String {
-    let summary = match edits {
-        [edit] => edit.title(),
-        _ => counted(edits.len() as u64, "change"),
-    };
-
-    match skipped {
-        0 => format!("staged: {summary}; press p to preview"),
-        _ => format!("staged: {summary}; skipped {skipped} without a trial; press p to preview"),
+    if !pipeline::stage(model, edits).is_empty() && pane(model) == 0 {
+        model.marks.remove(&model.view);
     }
 }
 

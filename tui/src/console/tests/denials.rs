@@ -41,7 +41,7 @@ fn denials_are_grouped_and_a_group_opens_to_its_tills_and_paths() {
     let groups = [
         "▸ PUT /v2/customers/{id} 360 3 ◑ trial Pop-up",
         "POST /v2/points/{id}/redeem 41 1 ✗ Self-checkout",
-        "Permitted, but Pop-up (on trial) would deny",
+        "Permitted, but Pop-up would deny",
         "a Allow E Enforce",
     ];
     assert_shows(&driver, &groups, &["/v2/customers/1"]);
@@ -82,7 +82,7 @@ fn two_staged_repairs_of_one_cell_keep_each_other() {
     let mut driver = with_omission();
     driver.world.call_endpoint(ORG, "east-1/t1", "GET", "/v2/customers/9", 100);
     driver.seconds(2).press("a down a");
-    apply(&mut driver);
+    assert_eq!(driver.model.stage.edits.len(), 1);
     apply(&mut driver);
 
     for (endpoint, is_permitted) in [
@@ -102,7 +102,11 @@ fn a_repair_is_staged_although_the_preview_was_opened_before_its_answer() {
         driver.send(Msg::Input(event_of(key)));
     }
     driver.settle();
-    assert_shows(&driver, &["previewed", "in group `Self-checkout`"], &[]);
+    assert_shows(
+        &driver,
+        &["previewed", "Allow POST /v2/points/{id}/redeem in Self-checkout"],
+        &[],
+    );
 }
 
 #[test]

@@ -313,11 +313,11 @@ fn scopes_stay_distinguishable_at_80_columns() {
 fn the_group_list_summarises_grants_and_stores() {
     let mut driver = at(world(), View::Groups, "");
     driver.press("end");
-    assert_shows(&driver, "Self-checkout active first operator 3 R 2 W 11");
+    assert_shows(&driver, "Self-checkout active 3 R 2 W 11 ·");
     assert_shows(&driver, "Coupon Data RW Config ··");
     driver.press("=");
-    assert_shows(&driver, "Self-checkout active first operator ± new default");
-    assert_shows(&driver, "POS active built in ± old default");
+    assert_shows(&driver, "Self-checkout active ± new default");
+    assert_shows(&driver, "POS active ± old default");
     driver.press("/").type_text("status:inactive");
     assert_shows(&driver, "No rows match the filter");
 }

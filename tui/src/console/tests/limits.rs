@@ -2,13 +2,14 @@
 
 use bailiwick_admin::policy_file::{ApplyOptions, load, plan};
 use bailiwick_admin::yaml::Budget;
+use bailiwick_policy::ids::Tick;
 use bailiwick_rpc::api::Denial;
 
 use super::driver::Driver;
 use super::records::id;
 use super::reports::apply;
 use super::who_can::assert_shows;
-use super::world::ORG;
+use super::world::{ORG, WALL_MS};
 
 pub(super) fn shop() -> Driver {
     with_policy(include_bytes!("../../../../tests/data/refund-table.yaml"))
@@ -84,6 +85,8 @@ fn a_denial_by_a_condition_is_explained_by_its_recorded_test() {
         place: Some("store:dover".to_owned()),
         reason: "condition_failed".to_owned(),
         count: 1,
+        first: Tick(WALL_MS),
+        last: Tick(WALL_MS),
         revision: Some(revision),
         ..Denial::default()
     });

@@ -51,7 +51,11 @@ fn ag_33_a_trial_starts_at_marked_stores_and_leaves_their_group_in_force() {
     apply(&mut driver);
     assert_eq!(groups_at(&driver, "east-5"), pos_trying(Some("pop-up")));
     assert_eq!(groups_at(&driver, "east-9"), pos_trying(None));
-    assert_shows(&driver, &["POS, trying Pop-up inherited", "E Enforce", "O Drop trial"], &[]);
+    assert_shows(
+        driver.press("home"),
+        &["POS, trying Pop-up inherited", "E Enforce", "O Drop trial"],
+        &[],
+    );
     assert_shows(driver.press("enter"), &["On trial Pop-up"], &[]);
 }
 
@@ -59,7 +63,7 @@ fn ag_33_a_trial_starts_at_marked_stores_and_leaves_their_group_in_force() {
 fn ag_33_a_trial_is_enforced_at_the_filtered_stores_and_that_is_undone() {
     let mut driver = trying("Pop-up");
     driver.press("2 /").type_text("store:east-1,east-5,east-13").press("enter * E");
-    assert_shows(&driver, &["Pop-up at 2 stores; skipped 1"], &[]);
+    assert_shows(&driver, &["staged: Enforce the trial of Pop-up at"], &["●"]);
 
     apply(&mut driver);
     assert_eq!(groups_at(&driver, "east-5"), ("pop-up".to_owned(), None));

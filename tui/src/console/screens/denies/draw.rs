@@ -23,8 +23,8 @@ const GROUP_COLUMNS: &[Column] = &[
 
 const SUBJECT_COLUMNS: &[Column] = &[
     text("subject", 18, 30, 0),
-    text("place", 12, 28, 3),
-    text("last request", 22, 64, 0),
+    text("place", 20, 28, 3),
+    text("last request", 28, 64, 0),
     figure("calls", 5, 1),
     figure("last", 6, 2),
 ];
@@ -217,8 +217,8 @@ fn verdict(model: &Model, row: &Denial) -> String {
     let outcome = match row.mode() {
         DenialMode::Enforced if name.is_none() => "Denied".to_owned(),
         DenialMode::Enforced => format!("Denied by {group}"),
-        DenialMode::Trial => format!("Permitted, but {group} (on trial) would deny"),
-        DenialMode::Open => format!("Permitted at an open store, but {group} would deny"),
+        DenialMode::Trial => format!("Permitted, but {group} would deny"),
+        DenialMode::Open => format!("The store is open, but {group} would deny"),
     };
     format!("{outcome}: {}", describe_reason(row))
 }
@@ -232,10 +232,13 @@ fn details(model: &Model, row: &Denial) -> Vec<String> {
             0 | 1 => String::new(),
             subjects => format!(" and {} more", count(subjects - 1)),
         };
-        return vec![format!("{subject}{others} · last {last} · {}", row.reason)];
+        let code = if model.is_narrow() { String::new() } else { format!(" · {}", row.reason) };
+        return vec![format!("{subject}{others} · last {last}{code}")];
     }
 
-    let mut lines = vec![format!("First {} · last {last}", date_and_time(row.first))];
+    let place = row.place.as_ref().map(|place| format!(" · at {}", names::in_cell(model, place)));
+    let first = date_and_time(row.first);
+    let mut lines = vec![format!("First {first} · last {last}{}", place.unwrap_or_default())];
     if !row.other_requests.is_empty() {
         lines.push(format!("Also {}", row.other_requests.join(", ")));
     }

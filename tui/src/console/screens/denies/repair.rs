@@ -2,7 +2,6 @@
 //! lacks it. The node works out that grant, as one of the fixes that Explain suggests.
 
 use bailiwick_policy::command::GroupRef;
-use bailiwick_policy::explain::Remedy;
 use bailiwick_rpc::api::{CheckRequest, ExplainReply, encode_command};
 
 use super::{access_group, current, current_group};
@@ -29,10 +28,12 @@ pub const ALLOW: Binding = Binding::change(
 pub(super) struct Repair {
     group: GroupLabel,
     request: CheckRequest,
+    title: String,
 }
 
 fn ask(model: &mut Model, _: &mut Effects) {
-    let Some(group) = current_group(model).and_then(access_group) else { return };
+    let Some(denials) = current_group(model) else { return };
+    let Some(group) = access_group(denials) else { return };
     let Some(denial) = current(model) else { return };
 
     // A grant replaces a whole cell, so it must build on the repairs that are already staged.
@@ -47,8 +48,10 @@ fn ask(model: &mut Model, _: &mut Effects) {
         ..CheckRequest::default()
     };
 
+    let title = format!("allow {} {} in {}", denials.key.method, denials.key.resource, group.1);
+
     model.requests.forget(FIXES);
-    model.denials.repair = Some(Repair { group, request });
+    model.denials.repair = Some(Repair { group, request, title });
 }
 
 pub(super) fn query(model: &Model) -> Option<Query> {
@@ -57,23 +60,24 @@ pub(super) fn query(model: &Model) -> Option<Query> {
 }
 
 pub(super) fn respond(model: &mut Model, result: Result<Response, CallError>) {
-    let Some(Repair { group, .. }) = model.denials.repair.take() else { return };
+    let Some(Repair { group, title, .. }) = model.denials.repair.take() else { return };
     match result {
-        Ok(Response::Explain(reply)) => stage(model, &group, &reply),
+        Ok(Response::Explain(reply)) => stage(model, &group, &title, &reply),
         Ok(_) => {}
         Err(error) => model.notify(Tone::Bad, format!("cannot work out the grant: {error}")),
     }
 }
 
-fn stage(model: &mut Model, group: &GroupLabel, reply: &ExplainReply) {
+fn stage(model: &mut Model, group: &GroupLabel, title: &str, reply: &ExplainReply) {
     // The fixes are sorted by how much they grant.
     let mut fixes = reply.explanation.iter().flat_map(|explanation| &explanation.remedies);
-    let smallest = fixes.find_map(|Remedy { commands, text }| match commands.as_slice() {
-        [command] if edits(command, group) => Some(Staged::new(text, command.clone())),
+    let smallest = fixes.find_map(|fix| match fix.commands.as_slice() {
+        [command] if edits(command, group) => Some(Staged::new(title, command.clone())),
         _ => None,
     });
 
-    if let Some(edit) = smallest {
+    if let Some(mut edit) = smallest {
+        absorb_earlier(model, &mut edit);
         pipeline::stage(model, [edit]);
     } else if reply.reply.decision == "permit" && reply.reply.would_deny.is_none() {
         model
@@ -82,6 +86,28 @@ fn stage(model: &mut Model, group: &GroupLabel, reply: &ExplainReply) {
         let text = format!("no edit of {} permits the call now: press x for other fixes", group.1);
         model.notify(Tone::Warn, text);
     }
+}
+
+/// Unstages an earlier repair of the same cell. The new one includes it, and would be overwritten
+/// if the earlier one were applied last.
+fn absorb_earlier(model: &mut Model, edit: &mut Staged) {
+    let earlier = pipeline::unsent(model).find(|staged| {
+        let is_repair = staged.cells.is_none() && staged.words.is_none();
+        is_repair && is_same_cell(&staged.command, &edit.command)
+    });
+    let Some(Staged { id, title, .. }) = earlier.cloned() else { return };
+
+    edit.title = format!("{title}; {}", edit.title);
+    pipeline::keeping_cursor(model, |stage| stage.remove(id));
+}
+
+fn is_same_cell(one: &Command, other: &Command) -> bool {
+    let cell = |command: &Command| {
+        let Command::EditGroup { group, cells, .. } = command else { return None };
+        let [grant] = cells.as_slice() else { return None };
+        Some((group.clone(), grant.resource.clone(), grant.class))
+    };
+    cell(one).is_some() && cell(one) == cell(other)
 }
 
 fn edits(command: &Command, (id, _): &GroupLabel) -> bool {

@@ -1,6 +1,7 @@
 //! Jobs with limits, by keys from Home: a zone's own limit, a new rule, and a denied refund.
 
 use bailiwick_policy::command::Command;
+use bailiwick_policy::ids::Tick;
 use bailiwick_policy::object::{CredentialKind, Secret};
 use bailiwick_rpc::api::{CheckContext, CheckRequest, Denial};
 
@@ -10,7 +11,7 @@ use crate::console::tests::limits::with_policy;
 use crate::console::tests::records::id;
 use crate::console::tests::reports::apply;
 use crate::console::tests::who_can::assert_shows;
-use crate::console::tests::world::ORG;
+use crate::console::tests::world::{ORG, WALL_MS};
 
 const POLICY: &str = r#"
 user-groups:
@@ -179,6 +180,8 @@ fn deny_refund(driver: &Driver) {
         place: Some("store:north-4".to_owned()),
         reason: "condition_failed".to_owned(),
         count: 1,
+        first: Tick(WALL_MS),
+        last: Tick(WALL_MS),
         revision: Some(revision),
         ..Denial::default()
     });
