@@ -121,6 +121,32 @@ pub async fn check_live(release: &Release, node: &Programs, follower: &Programs)
     wait_for_readiness(&shop, &follower, 503).await;
 }
 
+/// Asserts that an old follower keeps receiving changes after the cluster version has been raised,
+/// although its stores have trials, which it could not decode.
+pub async fn check_after_upgrade(release: &Release, new: &Programs, old: &Programs) {
+    let cluster = Sandbox::new(release, new, 1).await;
+    let _node = data::start_from(&cluster, data::STOPPED).await;
+    let shop = create_shop(&cluster, old).await;
+    let _follower = start(&shop, &cluster.addresses[0].web).await;
+
+    let mut shell = Shell::new(&cluster, Detail::Shape);
+    for command in [
+        "cluster upgrade --yes",
+        "access-group create Trial",
+        "access-group default set POS --yes",
+        "access-group default set Trial --observe --yes",
+        "store allocate --group Trial north-7 --observe --yes",
+        "till suspend north-7/t1",
+    ] {
+        assert_eq!(shell.run(&format!("bailiwick {command}")).await["exit"], 0, "{command}");
+    }
+
+    let check = "GET plain:/authorize/original/trust=subject x-bailiwick-key=$gateway \
+                 x-bailiwick-subject=till:north-7/t1 x-original-method=GET \
+                 x-original-uri=/v2/customers/42 until:/reason=till_suspended";
+    assert_eq!(Shell::new(&shop, Detail::Shape).run(check).await["status"], 403);
+}
+
 async fn record_transcript(sandbox: &Sandbox, transcript: &str) {
     commands::run(sandbox, transcript, Detail::Shape).await.write(&sandbox.release.directory);
 }

@@ -1,6 +1,5 @@
 //! Runs every kind of command on a cluster in which old and new nodes must reach the same state.
 
-use bailiwick_client::Client;
 use bailiwick_policy::version::{ClusterVersion, VersionRange};
 use bailiwick_rpc::api::{MemberChange, MemberChangeRequest};
 
@@ -29,7 +28,7 @@ pub async fn check_commands(release: &Release, old: &Programs, new: &Programs) {
             sandbox.ready(node).await;
         }
         // An old leader must initialise the cluster, so that it starts at the release's version.
-        assert_equal(&sandbox.client(), &[1, 2, 3]).await;
+        assert_equal(&sandbox, &[1, 2, 3]).await;
         if upgraded == 1 {
             sandbox.programs = old.with_node_of(new);
         }
@@ -38,12 +37,12 @@ pub async fn check_commands(release: &Release, old: &Programs, new: &Programs) {
         sandbox.ready(&mut upgraded).await;
 
         run_every_transcript(&sandbox, version).await;
-        let revision = assert_equal(&sandbox.client(), &[1, 2, 3]).await;
+        let revision = assert_equal(&sandbox, &[1, 2, 3]).await;
         assert!(revision > 10, "the commands made only {revision} revisions");
 
         let remove = "bailiwick cluster remove 2 --yes";
         assert_eq!(Shell::new(&sandbox, Detail::Shape).run(remove).await["exit"], 0, "{remove}");
-        let revision = assert_equal(&sandbox.client(), &[1, LEADER]).await;
+        let revision = assert_equal(&sandbox, &[1, LEADER]).await;
         eprintln!("   {leader} leader at cluster version {version}: equal at revision {revision}");
     }
 }
@@ -51,14 +50,14 @@ pub async fn check_commands(release: &Release, old: &Programs, new: &Programs) {
 /// Runs all transcripts that make changes, and asserts that each step ends as it was recorded.
 async fn run_every_transcript(sandbox: &Sandbox, version: ClusterVersion) {
     for name in [COMMANDS, PENDING, HTTP, RESOLVE] {
-        transfer_leadership(&sandbox.client(), LEADER).await;
+        transfer_leadership(sandbox, LEADER).await;
         let observed = outcomes(commands::run(sandbox, name, Detail::Shape).await);
         let mut recorded = outcomes(sandbox.release.transcript(name));
         if version < VersionRange::SUPPORTED.max {
             expect_refused_upgrade(&mut recorded);
         }
         sandbox.release.assert_no_differences(recorded.differences(&observed));
-        let status = sandbox.client().node_status(LEADER - 1, false).await.expect("a status");
+        let status = sandbox.client_of_node(LEADER).node_status(0, false).await.expect("a status");
         assert_eq!(status.state, "leader", "leadership moved during `{name}`");
     }
     let report = sandbox.client().version_report().await.expect("a report");
@@ -85,11 +84,12 @@ fn outcomes(mut transcript: Transcript) -> Transcript {
     transcript
 }
 
-async fn transfer_leadership(client: &Client, to: usize) {
+async fn transfer_leadership(sandbox: &Sandbox, to: usize) {
+    let client = sandbox.client_of_node(to);
     let change = MemberChange::Transfer { to: Some(to as u64) };
     let request = MemberChangeRequest { change, dry_run: false, reason: None };
     until("the transfer of leadership", BOUND, async || {
-        let status = client.node_status(to - 1, false).await.map_err(|error| error.to_string())?;
+        let status = client.node_status(0, false).await.map_err(|error| error.to_string())?;
         if status.state == "leader" {
             return Ok(());
         }
@@ -100,12 +100,12 @@ async fn transfer_leadership(client: &Client, to: usize) {
 
 /// Waits until these nodes report the same revision, content hash and history hash, and the cluster
 /// is initialised. Returns the revision.
-async fn assert_equal(client: &Client, nodes: &[usize]) -> u64 {
+async fn assert_equal(sandbox: &Sandbox, nodes: &[usize]) -> u64 {
+    let clients = Vec::from_iter(nodes.iter().map(|id| sandbox.client_of_node(*id)));
     until("all nodes are equal", BOUND, async || {
         let mut states = Vec::new();
-        for id in nodes {
-            let status =
-                client.node_status(id - 1, true).await.map_err(|error| error.to_string())?;
+        for client in &clients {
+            let status = client.node_status(0, true).await.map_err(|error| error.to_string())?;
             states.push((status.revision.0, status.content_hash, status.history_hash));
         }
         states.dedup();

@@ -228,12 +228,12 @@ impl Sandbox {
 
     /// Waits until a node knows a leader and has applied its whole log, and returns its status.
     pub async fn ready(&self, node: &mut Node) -> NodeStatus {
-        let client = self.client();
+        let client = self.client_of_node(node.id);
         until("the node is ready", BOUND, async || {
             if let Some(status) = node.child.try_wait().expect("a child process") {
                 panic!("node {} exited with {status}:\n{}", node.id, node.log());
             }
-            let status = client.node_status(node.id - 1, true).await.map_err(|e| e.to_string())?;
+            let status = client.node_status(0, true).await.map_err(|e| e.to_string())?;
             let is_fresh = status.staleness_ms.is_some_and(|ms| ms <= status.staleness_bound_ms);
             if is_fresh && status.leader.is_some() && status.applied == status.last_log {
                 Ok(status)
@@ -253,6 +253,11 @@ impl Sandbox {
     /// Returns a client of all nodes that authenticates as an operator.
     pub fn client(&self) -> Client {
         self.client_of(self.addresses.iter().map(|node| node.client.clone()).collect())
+    }
+
+    /// Returns a client of one node. A client of all would not use a node of the minority's release.
+    pub fn client_of_node(&self, id: usize) -> Client {
+        self.client_of(vec![self.addresses[id - 1].client.clone()])
     }
 
     /// Returns a client of these addresses that authenticates as an operator.

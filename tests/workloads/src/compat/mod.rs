@@ -72,11 +72,14 @@ async fn record(release: &Release, programs: &Programs) {
 async fn test_interfaces(release: &Release, old: &Programs, new: &Programs) {
     let stage = |name: &str| eprintln!("== {}: {name}", release.commit);
 
-    stage("the old command line against a new node");
-    release.assert_compatible(&commands::observe(release, &old.with_node_of(new)).await);
-
-    stage("the new command line against an old node");
-    release.assert_compatible(&commands::observe(release, &new.with_node_of(old)).await);
+    let version = old.cluster_version().await;
+    for (name, programs) in [
+        ("the old command line against a new node", old.with_node_of(new)),
+        ("the new command line against an old node", new.with_node_of(old)),
+    ] {
+        stage(name);
+        release.assert_compatible(&commands::observe_mixed(release, &programs, version).await);
+    }
 
     stage("data freshly written by an old node, opened by a new node");
     let scratch = tempfile::tempdir().expect("a temporary directory");
@@ -89,6 +92,9 @@ async fn test_interfaces(release: &Release, old: &Programs, new: &Programs) {
 
     stage("an old follower of a new node");
     follower::check_live(release, new, old).await;
+
+    stage("an old follower after the cluster version is raised");
+    follower::check_after_upgrade(release, new, old).await;
 
     stage("a new follower of an old node");
     follower::check_live(release, old, new).await;
