@@ -49,7 +49,8 @@ pub async fn check_commands(release: &Release, old: &Programs, new: &Programs) {
 
 /// Runs all transcripts that make changes, and asserts that each step ends as it was recorded.
 async fn run_every_transcript(sandbox: &Sandbox, version: ClusterVersion) {
-    for name in [COMMANDS, PENDING, HTTP, RESOLVE] {
+    // The HTTP steps come last, because their sync suspends the author of some pending proposals.
+    for name in [COMMANDS, PENDING, RESOLVE, HTTP] {
         transfer_leadership(sandbox, LEADER).await;
         let observed = outcomes(commands::run(sandbox, name, Detail::Shape).await);
         let mut recorded = outcomes(sandbox.release.transcript(name));
