@@ -2,6 +2,7 @@
 
 pub mod access;
 pub mod cell;
+pub mod method;
 pub mod path;
 pub mod platform;
 pub mod scopes;

@@ -18,6 +18,7 @@ pub mod erasure;
 mod identity;
 pub mod ids;
 pub mod limits;
+pub mod matrix_cells;
 pub mod moment;
 pub mod mutation;
 pub mod name;
@@ -37,7 +38,7 @@ pub use actions::{
     access_rule, action_resource, action_table, action_table_lint, alternatives, ceiling,
     condition, entity_action, held_rules, hours, local_limits, rule_lint,
 };
-pub use apis::{access, cell, path, platform, scopes, trial};
+pub use apis::{access, cell, method, path, platform, scopes, trial};
 pub use identity::{
     credential, directory, follower, former_user, issuer, provider_session, sign_in,
 };

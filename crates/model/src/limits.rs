@@ -224,6 +224,13 @@ pub const ENDPOINT_ROUTES_MAX: usize = 100;
 // limits.md: policy
 pub const PAGE_ROWS_MAX: usize = 1_000;
 
+/// Maximum number of rows of a list that the console shows with numbers in the order of their
+/// values. A longer list is in the byte order of its keys, until it is filtered.
+///
+/// A node sorts the whole list for each page.
+// limits.md: policy
+pub const SORTED_ROWS_MAX: usize = 10_000;
+
 /// One day.
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 
@@ -333,6 +340,16 @@ pub const MATRIX_FILTER_TERMS_MAX: usize = 50;
 /// Maximum number of rows of a permission matrix that are folded or unfolded individually.
 // limits.md: policy
 pub const MATRIX_TOGGLED_ROWS_MAX: usize = 1_000;
+
+/// Maximum number of rows times columns in a permission matrix that is imported.
+///
+/// The matrix is sent in one frame, at about a byte for each cell.
+// limits.md: policy
+pub const MATRIX_FILE_CELLS_MAX: usize = 6_000_000;
+
+/// Number of conflicting cells after which a comparison with a matrix file only counts the others.
+// limits.md: policy
+pub const LISTED_CONFLICTS_MAX: usize = 2_000;
 
 /// Maximum length of an external ID. OpenID Connect has the same limit for a subject.
 // limits.md: policy
@@ -477,6 +494,18 @@ pub const FOLLOWER_OFFLINE_MS_MAX: u64 = 30 * 24 * 60 * 60 * 1_000;
 /// A follower counts as current for this long after its last contact.
 // limits.md: policy
 pub const FOLLOWER_OFFLINE_MS_MIN: u64 = 60 * 1_000;
+
+/// Maximum number of matrix cells that one change edits.
+///
+/// Bounds the time that planning takes.
+// limits.md: policy
+pub const CELL_EDITS_MAX: usize = 20_000;
+
+/// Maximum number of columns and new scopes in one change of matrix cells.
+///
+/// The leader plans and validates each of them separately.
+// limits.md: policy
+pub const CELL_COLUMNS_MAX: usize = 2_000;
 
 /// Maximum number of commands in one compound change.
 ///

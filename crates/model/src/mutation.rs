@@ -17,6 +17,7 @@ use crate::directory::Provision;
 use crate::group_sets::AssignGroupSets;
 use crate::hours::HoursCommand;
 use crate::ids::{ObjectId, OrgCode, RequestId, ReviewId, Revision, RuleId, Tick, UserId};
+use crate::matrix_cells::EditCells;
 use crate::memberships::{EditMayAssign, PlaceMembers};
 use crate::object::{AttachmentEdit, Delta, Proposal};
 use crate::place::Place;
@@ -28,6 +29,7 @@ use crate::sign_in::SignInCommand;
 use crate::state::State;
 use crate::temporary_places::Widening;
 use crate::trial::EndTrial;
+use crate::version::ClusterVersion;
 pub use entry_kind::EntryKind;
 pub use operation::{Approval, Edit, Nesting, Operation, Sender, Urgency};
 
@@ -75,6 +77,8 @@ pub enum Mutation {
     MayAssign { org: OrgCode, request: EditMayAssign },
     /// Enforces or drops the trial of an access group.
     EndTrial { org: OrgCode, request: EndTrial },
+    /// Edits cells of the matrices of direct grants, and creates columns and scopes.
+    EditCells { org: OrgCode, request: EditCells },
     /// Schedules a change. The time zone is only displayed.
     Schedule { org: OrgCode, scheduled: Deferred, due: Tick, time_zone: Option<Arc<str>> },
     /// Cancels a pending schedule, or dismisses a failed one.
@@ -130,6 +134,19 @@ impl Mutation {
         match self {
             Self::Basic(command) | Self::Expiring { command, .. } => Some(command),
             _other => None,
+        }
+    }
+
+    /// The cluster version from which a proposal or a schedule can store the mutation, because
+    /// every node can decode it. The objects that it writes may need a later one.
+    pub fn min_stored_version(&self) -> ClusterVersion {
+        match self {
+            Self::EditCells { .. } => ClusterVersion::V6,
+            Self::Compound { parts, .. } => {
+                parts.iter().map(Self::min_stored_version).max().unwrap_or_default()
+            }
+            Self::Schedule { scheduled, .. } => scheduled.mutation.min_stored_version(),
+            _other => ClusterVersion::V1,
         }
     }
 

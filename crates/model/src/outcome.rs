@@ -279,6 +279,10 @@ codes! {
         VersionRequired = "version_required",
         /// A broader endpoint would permit the calls of a removed one (AG-41).
         EndpointFallback = "endpoint_fallback",
+        /// A cell has neither the value that the author of an edit saw, nor the new one.
+        CellConflict = "cell_conflict",
+        /// A cell cannot have the requested value.
+        CellInvalid = "cell_invalid",
     }
 }
 

@@ -22,6 +22,7 @@ const FEATURES: &[(ClusterVersion, &str)] = &[
     (ClusterVersion::V6, "imports cannot recreate removed or erased users"),
     (ClusterVersion::V6, "any gateway's key can be limited to a place"),
     (ClusterVersion::V6, "an access group can be put on trial"),
+    (ClusterVersion::V6, "matrix edits can be proposed and scheduled"),
 ];
 
 /// A cluster version. Nothing lowers it. A leader plans only from version 5 on, so versions 1 to 4
@@ -44,7 +45,7 @@ impl ClusterVersion {
     /// Rules store their local limits. Decisions read only the rules derived from them.
     pub const V5: Self = Self(5);
     /// The state records what a sync gave or suspended, hashes of the identifiers of removed users,
-    /// the place of a gateway's key, and trials.
+    /// the place of a gateway's key, trials, and deferred edits of matrix cells.
     pub const V6: Self = Self(6);
 
     /// What an upgrade from this version to `newer` enables.

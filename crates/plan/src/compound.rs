@@ -54,17 +54,17 @@ pub(super) fn plan_in_order(
 }
 
 /// The result of the parts that have been planned so far.
-struct Parts {
-    state: State,
+pub(super) struct Parts {
+    pub(super) state: State,
     changed: Vec<ObjectId>,
 }
 
 impl Parts {
-    fn new(draft: &Draft<'_>) -> Self {
+    pub(super) fn new(draft: &Draft<'_>) -> Self {
         Self { state: draft.state.clone(), changed: Vec::new() }
     }
 
-    fn plan(&mut self, draft: &mut Draft<'_>, part: Submission<'_>) -> Result<(), Rejection> {
+    pub(super) fn plan(&mut self, draft: &mut Draft<'_>, part: Submission<'_>) -> Result<(), Rejection> {
         let before = draft.state;
 
         let mut plan = plan_with_origin(&self.state, part, draft.now(), Origin::Part)?;
@@ -82,7 +82,7 @@ impl Parts {
     }
 
     /// Adds the net change of each object to the draft, in the order of their first changes.
-    fn finish(self, draft: &mut Draft<'_>) -> Result<(), Rejection> {
+    pub(super) fn finish(self, draft: &mut Draft<'_>) -> Result<(), Rejection> {
         let mut seen = BTreeSet::<&ObjectId>::new();
         for id in self.changed.iter().filter(|id| seen.insert(id)) {
             draft.put_or_remove(id, self.state.get(id));

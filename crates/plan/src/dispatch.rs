@@ -13,7 +13,7 @@ use super::staff::{
 };
 use super::workflow::{proposals, reviews, schedules, undo};
 use super::{
-    Origin, audit_retention, compound, erasure, orgs, places, policy_files, removals, time,
+    Origin, audit_retention, compound, erasure, matrix_cells, orgs, places, policy_files, removals, time,
 };
 
 pub(super) fn plan(
@@ -50,6 +50,7 @@ pub(super) fn plan(
         Mutation::PlaceMembers { org, request } => placed_memberships::plan(draft, org, request),
         Mutation::MayAssign { org, request } => may_assign::plan(draft, org, request),
         Mutation::EndTrial { org, request } => trials::end(draft, org, request),
+        Mutation::EditCells { org, request } => matrix_cells::plan(draft, submission, org, request),
         Mutation::Widen { org, request } => widening::plan(draft, org, request),
         Mutation::Reassign { org, request } => reassignment::plan(draft, org, request),
         Mutation::Schedule { org, scheduled, due, time_zone } => {

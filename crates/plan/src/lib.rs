@@ -18,6 +18,7 @@ pub mod execute;
 mod identity;
 mod invariants;
 mod labels;
+mod matrix_cells;
 mod names;
 mod objects;
 mod orgs;

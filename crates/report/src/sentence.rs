@@ -2,6 +2,7 @@
 //! until 26 March". The console, the CLI and the audit log all use this writer.
 
 mod attachments;
+mod cells;
 mod kind;
 mod rules;
 
@@ -123,6 +124,7 @@ impl Writer<'_> {
             Mutation::PlaceMembers { request, .. } => self.placed_members(request),
             Mutation::MayAssign { request, .. } => self.may_assign(request),
             Mutation::EndTrial { request, .. } => self.end_trial(request),
+            Mutation::EditCells { request, .. } => self.cells(request),
             Mutation::Schedule { scheduled, due, time_zone, .. } => {
                 let due = self.vocabulary.due_time(*due, time_zone.as_deref());
                 format!("{} on {due}", self.mutation(&scheduled.mutation))

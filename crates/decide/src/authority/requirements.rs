@@ -11,6 +11,7 @@ use bailiwick_model::admin_module::AdminModule;
 use bailiwick_model::command::{Command, PutMode, UserRow, Verb};
 use bailiwick_model::credential::Principal;
 use bailiwick_model::ids::*;
+use bailiwick_model::matrix_cells::{BundleKind, Column, ColumnEdit, EditCells};
 use bailiwick_model::memberships::Placement;
 use bailiwick_model::mutation::Mutation;
 use bailiwick_model::object::{
@@ -123,6 +124,7 @@ pub(crate) fn requirements<'a>(org: &'a OrgState, mutation: &'a Mutation) -> Req
             Some(stores) => at_stores(AdminModule::AccessGroups, Action::Edit, stores.iter()),
             None => org_wide(AdminModule::AccessGroups, Action::Edit),
         },
+        Mutation::EditCells { request, .. } => cell_requirements(request),
         Mutation::Revert { changes, .. } => undo_requirements(changes),
         Mutation::AssignGroupSets { request, .. } => {
             Requirements::AdminAt(request.sets.iter().flat_map(|set| set.places.clone()).collect())
@@ -182,7 +184,42 @@ pub(crate) fn worst_case_requirements<'a>(
                 places.map(|place| requirement(AdminModule::UserGroups, Action::Edit, place)),
             )
         }
+        Mutation::EditCells { request, .. }
+            if request.columns.iter().any(|edit| matches!(edit.column, Column::UserGroup(_))) =>
+        {
+            org_wide(AdminModule::UserGroups, Action::Edit)
+        }
         _other => Requirements::Holds(Vec::new()),
+    }
+}
+
+/// Planning authorizes each command that it derives from the cells. This check comes first, so that
+/// a conflict reveals no value to someone who may not edit the column.
+fn cell_requirements(request: &EditCells) -> Requirements<'_> {
+    let mut all = Vec::from_iter(request.columns.iter().map(column_requirements));
+    if !request.scopes.is_empty() {
+        all.push(org_wide(AdminModule::ScopesAndEntities, Action::Create));
+    }
+    if all.is_empty() { Requirements::Owner } else { Requirements::All(all) }
+}
+
+fn column_requirements(ColumnEdit { column, cells }: &ColumnEdit) -> Requirements<'_> {
+    use Action::{Create, Edit};
+    match column {
+        Column::Group(_) => org_wide(AdminModule::AccessGroups, Edit),
+        Column::New(BundleKind::Group, _) => org_wide(AdminModule::AccessGroups, Create),
+        Column::Set(_) | Column::New(BundleKind::Set, _) => Requirements::Owner,
+        Column::Control(_) => org_wide(AdminModule::AccessControls, Edit),
+        Column::New(BundleKind::Control, _) => org_wide(AdminModule::AccessControls, Create),
+        Column::Role(_) => org_wide(AdminModule::Roles, Edit),
+        Column::New(BundleKind::Role, _) => org_wide(AdminModule::Roles, Create),
+        Column::User(user) => Requirements::Manages(vec![user], None),
+        // A cell assigns its control in the whole organisation.
+        Column::UserGroup(_) if cells.iter().any(|cell| cell.value.is_granted()) => {
+            org_wide(AdminModule::UserGroups, Edit)
+        }
+        Column::UserGroup(_) => Requirements::Holds(vec![anywhere(AdminModule::UserGroups, Edit)]),
+        Column::Application(_) => org_wide(AdminModule::Applications, Edit),
     }
 }
 

@@ -19,6 +19,7 @@ use crate::directory::Provision;
 use crate::group_sets::AssignGroupSets;
 use crate::hours::HoursCommand;
 use crate::ids::{OrgCode, ReviewId, RuleId, Tick, UserId};
+use crate::matrix_cells::EditCells;
 use crate::memberships::{EditMayAssign, PlaceMembers};
 use crate::mutation::{Deferred, Mutation};
 use crate::name::abbreviate;
@@ -90,6 +91,7 @@ pub(super) enum Wrapped {
         identifier: Arc<str>,
     },
     EndTrial(EndTrial),
+    EditCells(EditCells),
 }
 
 /// Builds the command for a [`Mutation::Compound`] from other commands.
@@ -170,6 +172,7 @@ impl Mutation {
             Self::PlaceMembers { org, request } => (org, Wrapped::PlaceMembers(request)),
             Self::MayAssign { org, request } => (org, Wrapped::MayAssign(request)),
             Self::EndTrial { org, request } => (org, Wrapped::EndTrial(request)),
+            Self::EditCells { org, request } => (org, Wrapped::EditCells(request)),
             Self::Schedule { org, scheduled, due, time_zone } => {
                 let new = NewSchedule { due, time_zone, command: scheduled.into_sent() };
                 (org, Wrapped::Schedule(ScheduleCommand::Create(new)))
@@ -319,6 +322,7 @@ impl Decoder {
             Wrapped::PlaceMembers(request) => Mutation::PlaceMembers { org, request },
             Wrapped::MayAssign(request) => Mutation::MayAssign { org, request },
             Wrapped::EndTrial(request) => Mutation::EndTrial { org, request },
+            Wrapped::EditCells(request) => Mutation::EditCells { org, request },
             Wrapped::Schedule(ScheduleCommand::Create(NewSchedule { due, time_zone, command })) => {
                 Mutation::Schedule { org, scheduled: self.deferred(*command)?, due, time_zone }
             }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use super::commands::{Compound, EXTENDED, Wrapped, unwrap_compound, unwrap_leniently, wrap};
 use crate::command::{Command, Field, UserRow};
 use crate::erasure::{Redactor, erased_name};
+use crate::matrix_cells::Column;
 use crate::memberships::PlaceMembers;
 use crate::object::AttachmentEdit;
 use crate::reassignment::Reassignment;
@@ -41,6 +42,16 @@ impl Redactor {
                 Wrapped::Reassign(Reassignment::Copy { row, like }) => {
                     self.user_row(row);
                     self.user_id(like);
+                }
+                Wrapped::EditCells(request) => {
+                    for edit in &mut request.columns {
+                        if let Column::User(user) = &mut edit.column {
+                            self.user_id(user);
+                        }
+                    }
+                    for creation in &mut request.creations {
+                        self.description(&mut creation.description);
+                    }
                 }
                 Wrapped::Schedule(ScheduleCommand::Create(new)) => self.command(&mut new.command),
                 Wrapped::Schedule(_) => {}

@@ -204,6 +204,22 @@ impl Mutation {
                 // Stores that join the trial in the meantime were not reviewed.
                 edit: Edit::Replacing,
             },
+            Self::EditCells { org, request } => Operation {
+                name: "matrix edit",
+                org: Some(org),
+                sender: Sender::Administrator,
+                urgency: Urgency::Growth,
+                approval: Approval::Required,
+                // A deferred compound change applies a stored difference, but cells are planned
+                // afresh, against the values that their author saw.
+                nesting: Nesting::Schedule,
+                // A copy must not get what its original gains in the meantime.
+                edit: if request.creations.iter().any(|creation| creation.like.is_some()) {
+                    Edit::Replacing
+                } else {
+                    Edit::Exact
+                },
+            },
             Self::Schedule { org, scheduled, .. } => Operation {
                 name: "schedule",
                 org: Some(org),
@@ -257,6 +273,7 @@ impl Mutation {
             | Self::PlaceMembers { .. }
             | Self::MayAssign { .. }
             | Self::EndTrial { .. }
+            | Self::EditCells { .. }
             | Self::Schedule { .. }
             | Self::CancelSchedule { .. }
             | Self::RunSchedule { .. }
@@ -286,7 +303,8 @@ impl Mutation {
             | Self::Hours { .. }
             | Self::PlaceMembers { .. }
             | Self::MayAssign { .. }
-            | Self::EndTrial { .. } => false,
+            | Self::EndTrial { .. }
+            | Self::EditCells { .. } => false,
             Self::Apply { .. }
             | Self::Revert { .. }
             | Self::Propose { .. }

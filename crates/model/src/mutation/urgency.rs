@@ -9,6 +9,7 @@ use crate::action_table::Table;
 use crate::command::{Command, Verb};
 use crate::follower::Follower;
 use crate::ids::{ModuleId, ObjectId, RuleId};
+use crate::matrix_cells::{ColumnEdit, EditCells};
 use crate::object::{AttachmentEdit, AttachmentValue, Delta, Object};
 use crate::permission::{Actions, ModuleGrant};
 use crate::sign_in::SignInCommand;
@@ -49,6 +50,7 @@ fn of_mutation(state: &State, mutation: &Mutation) -> Urgency {
         }
         Mutation::Basic(command) => shrinks_bundle(org, command).then_some(Urgent),
         Mutation::Rule { id, .. } => Some(of_rule(org, id)),
+        Mutation::EditCells { request, .. } => shrinks_cells(state, org, request).then_some(Urgent),
         Mutation::Propose { .. }
         | Mutation::Expiring { .. }
         | Mutation::Provision { .. }
@@ -86,6 +88,16 @@ fn shrinks_bundle(org: &OrgState, command: &Command) -> bool {
         }
         _other => false,
     }
+}
+
+/// Whether edits of cells create nothing, and grant nothing that the cells lack.
+fn shrinks_cells(state: &State, org: &OrgState, request: &EditCells) -> bool {
+    let shrinks = |ColumnEdit { column, cells }: &ColumnEdit| {
+        column.find(&state.platform, org).is_some_and(|holder| {
+            cells.iter().all(|cell| holder.value(&cell.row).contains(cell.value))
+        })
+    };
+    request.scopes.is_empty() && request.columns.iter().all(shrinks)
 }
 
 fn is_granted(present: &[ModuleGrant], grant: &ModuleGrant) -> bool {

@@ -26,9 +26,11 @@ pub(super) fn known<'a>(
     org: &'a OrgState,
     reference: &GroupRef,
 ) -> Result<&'a Arc<Group>, Rejection> {
-    org.group(&reference.0).ok_or_else(|| {
-        Rejection::new(RejectionCode::GroupUnknown, format!("access group `{reference}` not found"))
-    })
+    org.group(&reference.0).ok_or_else(|| unknown(&reference.0))
+}
+
+pub(crate) fn unknown(reference: &str) -> Rejection {
+    Rejection::new(RejectionCode::GroupUnknown, format!("access group `{reference}` not found"))
 }
 
 /// A group that may be given to stores: it exists and is active (AG-18, AG-22).
@@ -101,8 +103,9 @@ pub(crate) fn edit(
     }
     if !cells.is_empty() || !widen.is_empty() {
         let mut current = group.grants.to_vec();
+        let widened = BTreeSet::from_iter(widen.iter().map(|(resource, class)| (resource, *class)));
         for cell in &mut current {
-            if widen.contains(&(cell.resource.clone(), cell.class)) {
+            if widened.contains(&(&cell.resource, cell.class)) {
                 cell.narrow = None;
             }
         }
@@ -410,8 +413,8 @@ pub(crate) fn invalid_cell_warnings(
         _other => None,
     });
     let warnings = groups.flat_map(|group| {
-        let old_cells = old.groups.get(&group.id).map_or(&[][..], |group| &group.grants);
-        let faults = group.grants.iter().filter_map(move |cell| cell_fault(new, old_cells, cell));
+        let old_group = old.groups.get(&group.id).map(Arc::as_ref);
+        let faults = group.grants.iter().filter_map(move |cell| cell_fault(new, old_group, cell));
         faults.map(|fault| format!("access group `{}`: {fault}", group.name).into())
     });
     warnings.take(EXAMPLES_MAX).collect()
@@ -446,8 +449,8 @@ pub(crate) fn warn_of_stores_without_group(
     (!stores.is_empty()).then(|| format!("{problem}: {stores}").into())
 }
 
-fn cell_fault(org: &OrgState, old_cells: &[Grant], cell: &Grant) -> Option<Rejection> {
-    let old = old_cells.iter().find(|old| old.resource == cell.resource && old.class == cell.class);
+fn cell_fault(org: &OrgState, old_group: Option<&Group>, cell: &Grant) -> Option<Rejection> {
+    let old = old_group.and_then(|group| group.cell(&cell.resource, cell.class));
     if old.is_none() && !org.resources.contains_key(&cell.resource) {
         return Some(resource_unknown(std::iter::once(&cell.resource)));
     }

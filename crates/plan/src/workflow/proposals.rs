@@ -223,6 +223,7 @@ pub(crate) fn propose(
     let state = org_of(draft.state, org)?;
     let lasts_ms = lasts_ms.unwrap_or(PROPOSAL_MS);
     check_lifetime(lasts_ms)?;
+    draft.state.cluster_version.require(proposed.mutation.min_stored_version())?;
 
     // A request has no plan, because its proposer may not make the change.
     let plan = match outcome(draft.state, submission, org, &proposed.mutation, draft.now()) {

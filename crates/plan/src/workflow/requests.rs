@@ -10,6 +10,7 @@ use bailiwick_model::hours::{Hours, HoursCommand};
 use bailiwick_model::ids::{OrgCode, UserId};
 use bailiwick_model::intent::Intent;
 use bailiwick_model::limits::REQUEST_BYTES_MAX;
+use bailiwick_model::matrix_cells::{BundleKind, Column, ColumnEdit};
 use bailiwick_model::mutation::{Deferred, Mutation, Submission};
 use bailiwick_model::object::Proposal;
 use bailiwick_model::outcome::{Rejection, RejectionCode};
@@ -56,12 +57,24 @@ fn is_requestable(mutation: &Mutation) -> bool {
         | Mutation::Rule { .. }
         | Mutation::Hours { .. } => true,
         Mutation::PlaceMembers { request, .. } => request.change.verb() == Verb::Add,
+        Mutation::EditCells { request, .. } => {
+            request.scopes.is_empty() && request.columns.iter().all(is_requestable_column)
+        }
         Mutation::Basic(Command::PutUsers { mode: PutMode::Edit, rows, .. }) => {
             rows.iter().all(changes_only_name)
         }
         Mutation::Compound { parts, edits, .. } => {
             edits.is_empty() && parts.iter().all(is_requestable)
         }
+        _other => false,
+    }
+}
+
+/// Whether the commands that make the same edits could be requested.
+fn is_requestable_column(ColumnEdit { column, cells }: &ColumnEdit) -> bool {
+    match column {
+        Column::New(BundleKind::Group, _) => true,
+        Column::User(_) | Column::Application(_) => cells.iter().all(|it| it.value.is_granted()),
         _other => false,
     }
 }

@@ -76,6 +76,7 @@ pub(crate) fn create(
     let org = org_of(state, code)?;
     let author = Viewer::of_actor(state, submission.actor).ok_or_else(|| not_found::org(code))?;
     check_schedulable(code, scheduled)?;
+    state.cluster_version.require(scheduled.mutation.min_stored_version())?;
     check_time(due, time_zone, draft.now())?;
 
     // An approved schedule keeps the intent that was recorded when it was proposed.

@@ -17,6 +17,7 @@ mod directories;
 mod fallbacks;
 mod follower_keys;
 mod group_sets_delegation;
+mod matrix_cells;
 mod periods;
 mod places;
 mod restored;

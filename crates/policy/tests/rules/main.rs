@@ -29,6 +29,7 @@ mod invariants;
 mod issuer_options;
 mod issuers;
 mod labels;
+mod matrix_cells;
 mod million;
 mod names;
 mod platform;

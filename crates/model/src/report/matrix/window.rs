@@ -131,7 +131,7 @@ pub enum Editability {
     NotOffered,
     /// The row or the column exists only at the earlier revision.
     Removed,
-    /// The cell follows from other cells: a summary, an endpoint or an effective right.
+    /// The cell follows from other cells: a summary, a role's endpoint or an effective right.
     #[default]
     Derived,
 }

@@ -9,6 +9,7 @@ use bailiwick_model::ceiling::Ceiling;
 use bailiwick_model::command::{Assign, Command, GroupRef, Reference};
 use bailiwick_model::intent::{BundleKind, IntendedRule, Intent, ResolvedReference};
 use bailiwick_model::local_limits::{LimitCommand, copies};
+use bailiwick_model::matrix_cells::{self, Column};
 use bailiwick_model::mutation::Mutation;
 use bailiwick_model::name::abbreviate;
 use bailiwick_model::outcome::{Rejection, RejectionCode};
@@ -134,6 +135,9 @@ fn of_mutation(mutation: &Mutation) -> References {
             user_groups(request.targets.iter().chain([&request.group]))
         }
         Mutation::EndTrial { request, .. } => access_groups([&request.group]),
+        Mutation::EditCells { request, .. } => {
+            request.columns.iter().filter_map(|edit| of_column(&edit.column)).collect()
+        }
         Mutation::Widen { org, request } => of_command(&request.assignment(org)),
         Mutation::Reassign { request: Reassignment::Transfer { kind, from, to, .. }, .. } => {
             let kind = kind_of(*kind);
@@ -194,6 +198,20 @@ fn of_command(command: &Command) -> References {
         }
         _only_ids => References::new(),
     }
+}
+
+/// The ID or name of a column's bundle. Users and applications are not bundles.
+pub(super) fn of_column(column: &Column) -> Option<(BundleKind, Arc<str>)> {
+    use matrix_cells::BundleKind::{Control, Group, Role, Set};
+    let kind = match column {
+        Column::Group(_) | Column::New(Group, _) => BundleKind::AccessGroup,
+        Column::Set(_) | Column::New(Set, _) => BundleKind::PermissionSet,
+        Column::Control(_) | Column::New(Control, _) => BundleKind::AccessControl,
+        Column::Role(_) | Column::New(Role, _) => BundleKind::Role,
+        Column::UserGroup(_) => BundleKind::UserGroup,
+        Column::User(_) | Column::Application(_) => return None,
+    };
+    Some((kind, column.as_str().into()))
 }
 
 pub(super) fn kind_of(kind: Transferable) -> BundleKind {

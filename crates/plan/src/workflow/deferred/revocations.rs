@@ -7,6 +7,7 @@ use bailiwick_model::access_rule::RuleCommand;
 use bailiwick_model::command::{Assign, Command, Reference, Verb};
 use bailiwick_model::ids::ObjectId;
 use bailiwick_model::intent::{BundleKind, Intent};
+use bailiwick_model::matrix_cells::{Column, ColumnEdit};
 use bailiwick_model::mutation::Mutation;
 use bailiwick_model::object::{Delta, Object};
 use bailiwick_model::schedule::Schedule;
@@ -34,8 +35,16 @@ pub(crate) fn only_revokes(mutation: &Mutation) -> bool {
         Mutation::MayAssign { request, .. } => request.verb == Verb::Remove,
         Mutation::PlaceMembers { request, .. } => request.change.verb() == Verb::Remove,
         Mutation::Rule { request, .. } => matches!(request, RuleCommand::Remove),
+        Mutation::EditCells { request, .. } => {
+            request.scopes.is_empty() && request.columns.iter().all(only_unassigns)
+        }
         _other => false,
     }
+}
+
+fn only_unassigns(ColumnEdit { column, cells }: &ColumnEdit) -> bool {
+    matches!(column, Column::User(_) | Column::Application(_))
+        && cells.iter().all(|cell| !cell.value.is_granted())
 }
 
 /// If a schedule removes a user, the same schedule with their suspension instead. That ends the
@@ -76,6 +85,9 @@ impl Survivors<'_> {
                 self.exists(BundleKind::UserGroup, &request.group)
                     && keep(&mut request.targets, |it| self.exists(BundleKind::UserGroup, it))
             }
+            Mutation::EditCells { request, .. } => keep(&mut request.columns, |edit| {
+                edit.column.find(&self.state.platform, self.org).is_some()
+            }),
             Mutation::Rule { id, .. } => self.org.rules.get(id.as_str()).is_some(),
             _other => true,
         };

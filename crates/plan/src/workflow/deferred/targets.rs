@@ -10,6 +10,7 @@ use bailiwick_model::hours::{Hours, HoursCommand};
 use bailiwick_model::ids::{ObjectId, StoreCode, UserId};
 use bailiwick_model::intent::BundleKind;
 use bailiwick_model::local_limits::copies;
+use bailiwick_model::matrix_cells::Column;
 use bailiwick_model::mutation::Mutation;
 use bailiwick_model::object::Delta;
 use bailiwick_model::reassignment::Reassignment;
@@ -72,6 +73,11 @@ impl Finder<'_> {
                 // The group stands for all the stores that try it.
                 None => self.bundle(BundleKind::AccessGroup, &request.group.0),
             },
+            Mutation::EditCells { org, request } => {
+                let columns = request.columns.iter().flat_map(|edit| self.column(&edit.column));
+                let scopes = request.scopes.iter().cloned();
+                columns.chain(scopes.map(|id| ObjectId::Scope(org.clone(), id))).collect()
+            }
             // These cannot be scheduled.
             Mutation::Revert { .. }
             | Mutation::Propose { .. }
@@ -161,6 +167,13 @@ impl Finder<'_> {
                 Some((kind, reference)) => self.bundle(kind, &reference),
                 None => Vec::new(),
             },
+        }
+    }
+
+    fn column(&self, column: &Column) -> Vec<ObjectId> {
+        match (column.object(&self.org.org.org), references::of_column(column)) {
+            (None, Some((kind, name))) => self.bundle(kind, &name),
+            (id, _) => Vec::from_iter(id),
         }
     }
 

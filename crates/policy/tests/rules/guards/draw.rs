@@ -5,6 +5,7 @@ mod retail;
 
 use bailiwick_fixtures::ac::create_entity;
 use bailiwick_fixtures::attachments::{compound, external};
+use bailiwick_fixtures::matrix_cells::{edit_column, put, resource};
 use bailiwick_fixtures::people::*;
 use bailiwick_fixtures::proposals::{approve, decline, propose, require_approval, withdraw};
 use bailiwick_fixtures::schedules::HOUR;
@@ -12,6 +13,7 @@ use bailiwick_fixtures::world::*;
 use bailiwick_fixtures::{
     app, group_sets, issuers, labels, reassignment, schedules, sign_ins, temporary_places, trials,
 };
+use bailiwick_policy::access::Levels;
 use bailiwick_policy::action_table::{Row, Table};
 use bailiwick_policy::audit_retention::Floor;
 use bailiwick_policy::authority::visibility::Viewer;
@@ -19,6 +21,7 @@ use bailiwick_policy::command::*;
 use bailiwick_policy::condition::parse_all;
 use bailiwick_policy::document::Document;
 use bailiwick_policy::ids::{ObjectId, Tick, UserId};
+use bailiwick_policy::matrix_cells::{self, Column};
 use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::{
     AttachmentEdit, AttachmentKind, AttachmentValue, CredentialKind, UserType,
@@ -86,6 +89,7 @@ generators! {
     PlaceMembers: 5, |draw| draw.by_person(Draw::loan);
     MayAssign: 2, |draw| draw.by_person(Draw::may_assign);
     EndTrial: 4, |draw| draw.by_person(Draw::trial);
+    EditCells: 4, |draw| draw.by_person(Draw::cells);
     Schedule: 8, |draw| draw.by_person(Draw::schedule);
     CancelSchedule: 4, |draw| draw.by_person(|it| schedules::cancel(it.pending_schedule().0));
     RunSchedule: 3, |draw| draw.run();
@@ -176,6 +180,25 @@ impl Draw<'_> {
         let end = if self.rng.one_in(2) { TrialEnd::Enforce } else { TrialEnd::Drop };
         let stores: &[&str] = if self.rng.one_in(2) { &store } else { &[] };
         trials::end_trial(end, "Instore", stores)
+    }
+
+    /// Edits a cell of an access group, an access control, a user or a user group.
+    fn cells(&mut self) -> Command {
+        use matrix_cells::Row::{Control, Endpoint, Scope, Set};
+        let held = self.rng.one_in(2);
+        let control = id(pick(self.rng, &["orders", "stock"]));
+        let levels = if held { Levels::all() } else { Levels::R };
+
+        let (column, cell) = match pick(self.rng, &["level", "endpoint", "scope", "set", "control"]) {
+            "level" => (Column::Group(id("old")), put(resource("Webhooks"), levels)),
+            "endpoint" => (Column::Group(id("old")), put(Endpoint(id("GET /v2/webhooks")), held)),
+            "scope" => (Column::Control(control), put(Scope(id("order.order_manage")), held)),
+            "set" => {
+                (Column::User(id(self.user())), put(Set(id(pick(self.rng, &SETS)), None), held))
+            }
+            _ => (Column::UserGroup(id(pick(self.rng, &GROUPS))), put(Control(control), held)),
+        };
+        edit_column(column, vec![cell])
     }
 
     fn leaver(&mut self) -> &'static str {

@@ -9,6 +9,7 @@ use bailiwick_fixtures::world::*;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{CredentialId, ObjectId, UserGroupId};
 use bailiwick_policy::model::access_rule::RuleCommand;
+use bailiwick_policy::matrix_cells::Column;
 use bailiwick_policy::mutation::{Mutation, Sender, Urgency};
 use bailiwick_policy::schedule::ScheduleId;
 use bailiwick_policy::state::State;
@@ -213,6 +214,9 @@ fn is_revocation(mutation: &Mutation) -> bool {
         )
         | Mutation::AssignGroupSets { .. }
         | Mutation::Hours { .. } => false,
+        Mutation::EditCells { request, .. } => request
+            .cells()
+            .all(|(column, cell)| matches!(column, Column::User(_)) && !cell.value.is_granted()),
         other => other.operation().urgency == Urgency::Urgent,
     }
 }

@@ -187,8 +187,8 @@ impl<'a> Cells<'a> for GroupCells<'a> {
         }
     }
 
-    fn editability(&self, _column: usize, row: usize) -> Editability {
-        if row < self.resources.len() { Editability::Direct } else { Editability::Derived }
+    fn editability(&self, _column: usize, _row: usize) -> Editability {
+        Editability::Direct
     }
 }
 
