@@ -1,5 +1,5 @@
 // Generates the table with which both packages recognise near matches of a name in SQL. It follows
-// `search_form` and `latinised` in crates/model/src/name.rs, and reads the same crates' data.
+// `unaccented` and `latinised` in crates/model/src/name.rs, and reads the same crates' data.
 //
 // Usage, after an update of either crate, with a Node.js that has their version of Unicode:
 //   node sdk/generate-folding.mts UNICODE_SECURITY_SOURCE_DIR CASELESS_SOURCE_DIR

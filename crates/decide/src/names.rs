@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use std::sync::{Arc, OnceLock};
 
 use bailiwick_model::ids::{ExternalId, ObjectId};
-use bailiwick_model::name::{confusable, search_form};
+use bailiwick_model::name::{confusable, unaccented};
 use bailiwick_model::object::{AttachmentKind, User};
 use bailiwick_model::request::Subject;
 use bailiwick_model::state::{OrgState, external_id_of};
@@ -186,7 +186,7 @@ impl Lookup {
 }
 
 fn spellings(name: &str) -> Vec<String> {
-    forms(&search_form(name)).map(Cow::into_owned).collect()
+    forms(&unaccented(name)).map(Cow::into_owned).collect()
 }
 
 /// A name's normal form, and that of its part after a type or a domain, as in `user:kit` and

@@ -14,7 +14,7 @@ use bailiwick_model::action_resource::{self, ActionResource};
 use bailiwick_model::action_table::Table;
 use bailiwick_model::alternatives::{Definition, Origin};
 use bailiwick_model::condition::{Clause, Facts, Properties};
-use bailiwick_model::ids::Tick;
+use bailiwick_model::ids::{Tick, with_lower_case_store};
 use bailiwick_model::object::Store;
 use bailiwick_model::place::{Place, cover};
 use bailiwick_model::request::{Ask, Context, Decision, Reason, Request, Subject, Verdict};
@@ -49,7 +49,8 @@ pub enum Asked<'a> {
 pub struct Target<'a> {
     asks: Asks<'a>,
     context: Context<'a>,
-    /// These replace the context's.
+    /// These replace the context's. The place is set only if its store code had capitals.
+    place: Option<String>,
     creator: Option<Owner<'a>>,
     assignee: Option<Owner<'a>>,
 }
@@ -117,7 +118,13 @@ impl<'a> Asked<'a> {
 impl<'a> Target<'a> {
     /// A request that no rule or action table affects. `None` is an unknown action.
     pub fn plain(ask: Option<Ask<'a>>, context: Context<'a>) -> Self {
-        Self { asks: ask.map_or(Asks::Unknown, Asks::One), context, creator: None, assignee: None }
+        Self {
+            asks: ask.map_or(Asks::Unknown, Asks::One),
+            context,
+            place: context.place.and_then(with_lower_case_store),
+            creator: None,
+            assignee: None,
+        }
     }
 
     /// An action on an entity. The properties supply what the context lacks.
@@ -166,7 +173,10 @@ impl<'a> Target<'a> {
             owner(self.context.created_by, creator_property.unwrap_or(Properties::CREATED_BY));
         self.assignee = owner(self.context.assigned_to, Properties::ASSIGNED_TO);
 
-        self.context.place = self.context.place.or_else(|| resource.text(Properties::PLACE));
+        if self.context.place.is_none() {
+            self.context.place = resource.text(Properties::PLACE);
+            self.place = self.context.place.and_then(with_lower_case_store);
+        }
         self.context.instance |= self.creator.is_some() || self.assignee.is_some();
         self
     }
@@ -176,8 +186,17 @@ impl<'a> Target<'a> {
         Context {
             created_by: name(&self.creator).or(self.context.created_by),
             assigned_to: name(&self.assignee).or(self.context.assigned_to),
-            ..self.context
+            ..self.context_without_owners()
         }
+    }
+
+    /// Like [`Self::context`], without looking up the creator and the assignee.
+    fn context_without_owners(&self) -> Context<'_> {
+        Context { place: self.place(), ..self.context }
+    }
+
+    fn place(&self) -> Option<&str> {
+        self.place.as_deref().or(self.context.place)
     }
 
     pub fn facts(&'a self, subject: Subject<'a>) -> impl Facts {
@@ -228,7 +247,7 @@ impl<'a> Target<'a> {
     pub fn check(&'a self, index: &'a Index, org: &'a str, subject: Subject<'a>) -> Selected<'a> {
         // Only scopes read the creator from the context, and finding the creator's ID is slow.
         let has_only_rules = self.action().is_some_and(Action::has_only_rules);
-        let context = if has_only_rules { self.context } else { self.context() };
+        let context = if has_only_rules { self.context_without_owners() } else { self.context() };
         let plain = self.unselected(org, subject, context, Some(index));
         let Some(action) = self.action() else { return plain };
 

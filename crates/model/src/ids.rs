@@ -1,13 +1,15 @@
 //! Identifiers. Each is checked once, when it is parsed; a value of type `StoreCode` is always a
 //! valid store code.
 //!
-//! Ids and codes are ASCII, case-sensitive and never change; names do, and live in `name`.
+//! Ids and codes are ASCII and never change; names do, and live in `name`. All but store codes are
+//! case-sensitive.
 
 use std::fmt;
 use std::str::FromStr;
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
+use serde::de::Error as _;
+use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::limits::{CODE_CHARS_MAX, EXTERNAL_ID_CHARS_MAX, NAME_CHARS_MAX};
 use crate::name::abbreviate;
@@ -95,11 +97,42 @@ fn check_external_id(what: &'static str, text: &str) -> Result<(), BadId> {
     Ok(())
 }
 
+/// Decodes a value that is stored as its text. Text formats are input, where a store code may have
+/// capitals. In binary formats, which programs write, it must be in lower case already.
+pub(crate) fn deserialize_with_store_code<'de, D, T>(
+    deserializer: D,
+    code_of: fn(&T) -> Option<&StoreCode>,
+) -> Result<T, D::Error>
+where
+    D: Deserializer<'de>,
+    T: TryFrom<Arc<str>, Error: fmt::Display>,
+{
+    let is_input = deserializer.is_human_readable();
+    let text = Arc::<str>::deserialize(deserializer)?;
+    let value = T::try_from(text.clone()).map_err(D::Error::custom)?;
+
+    if is_input || code_of(&value).is_none_or(|code| text.trim().ends_with(code.as_str())) {
+        return Ok(value);
+    }
+    Err(D::Error::custom(bad("store code", &text, "must be in lower case")))
+}
+
 macro_rules! text_id {
     ($(#[$doc:meta])* $name:ident, $what:literal, $check:expr) => {
+        text_id!(
+            $(#[$doc])*
+            #[derive(Deserialize)]
+            #[serde(try_from = "Arc<str>")]
+            $name,
+            $what,
+            $check,
+            std::convert::identity
+        );
+    };
+    ($(#[$doc:meta])* $name:ident, $what:literal, $check:expr, $normalize:path) => {
+        #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
         $(#[$doc])*
-        #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-        #[serde(try_from = "Arc<str>", into = "Arc<str>")]
+        #[serde(into = "Arc<str>")]
         pub struct $name(Arc<str>);
 
         impl $name {
@@ -114,7 +147,7 @@ macro_rules! text_id {
             fn try_from(text: Arc<str>) -> Result<Self, BadId> {
                 let check: fn(&'static str, &str) -> Result<(), BadId> = $check;
                 check($what, &text)?;
-                Ok(Self(text))
+                Ok(Self($normalize(text)))
             }
         }
 
@@ -170,11 +203,46 @@ text_id!(
     |what, text| check_code(what, text, false)
 );
 text_id!(
-    /// A store, unique in its org (AG-38).
+    /// A store, unique in its org (AG-38). Parsing converts capitals to lower case.
     StoreCode,
     "store code",
-    |what, text| check_code(what, text, false)
+    |what, text| check_code(what, text, true),
+    lower_case
 );
+
+impl<'de> Deserialize<'de> for StoreCode {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserialize_with_store_code(deserializer, |code: &Self| Some(code))
+    }
+}
+
+fn lower_case(text: Arc<str>) -> Arc<str> {
+    if has_capitals(&text) { text.to_ascii_lowercase().into() } else { text }
+}
+
+fn has_capitals(text: &str) -> bool {
+    text.bytes().any(|byte| byte.is_ascii_uppercase())
+}
+
+/// Returns `store:CODE` or `till:CODE/TILL` with the store's code in lower case, or `None` if that
+/// changes nothing. Checks and reports take subjects and places as text, without a [`StoreCode`].
+pub fn with_lower_case_store(text: &str) -> Option<String> {
+    let (kind, id) = Some(text).filter(|text| has_capitals(text))?.split_once(':')?;
+    with_lower_case_store_of(kind, id).map(|id| format!("{kind}:{id}"))
+}
+
+/// Like [`with_lower_case_store`], for an ID that is given apart from its kind.
+pub fn with_lower_case_store_of(kind: &str, id: &str) -> Option<String> {
+    let has_store = ["store", "till"].iter().any(|it| kind.trim().eq_ignore_ascii_case(it));
+    let (store, till) = id.split_at_checked(id.find('/').unwrap_or(id.len()))?;
+    (has_store && has_capitals(store)).then(|| store.to_ascii_lowercase() + till)
+}
+
+/// Applies [`with_lower_case_store`] to a text that the caller owns.
+pub fn lower_store_case(text: String) -> String {
+    with_lower_case_store(&text).unwrap_or(text)
+}
+
 text_id!(
     /// A till, unique in its store.
     TillCode,
@@ -557,8 +625,33 @@ mod tests {
         for good in ["north-7", "1158", "a.b_c-d", &"x".repeat(50)] {
             assert!(good.parse::<StoreCode>().is_ok(), "{good}");
         }
-        for wrong in ["", "North-7", "-x", ".x", "a b", "a/b", "é", &"x".repeat(51)] {
+        for wrong in ["", "North 7", "-x", ".x", "a b", "a/b", "é", &"x".repeat(51)] {
             assert!(wrong.parse::<StoreCode>().is_err(), "{wrong}");
+        }
+    }
+
+    #[test]
+    fn ag_38_capitals_in_a_store_code_are_lowered_in_input_and_refused_in_stored_data() {
+        use crate::place::Place;
+
+        assert_eq!("LON01".parse::<StoreCode>().unwrap().as_str(), "lon01");
+        assert_eq!(serde_json::from_str::<StoreCode>("\"LON01\"").unwrap().as_str(), "lon01");
+        let place = serde_json::from_str::<Place>("\"store:LON01\"").unwrap();
+        assert_eq!(place.to_string(), "store:lon01");
+
+        let stored = |text: &str| rmp_serde::to_vec(text).unwrap();
+        assert!(rmp_serde::from_slice::<StoreCode>(&stored("lon01")).is_ok());
+        assert!(rmp_serde::from_slice::<StoreCode>(&stored("LON01")).is_err());
+        assert!(rmp_serde::from_slice::<Place>(&stored("zone:North")).is_ok());
+        assert!(rmp_serde::from_slice::<Place>(&stored("store:LON01")).is_err());
+    }
+
+    #[test]
+    fn ag_38_only_the_store_of_a_subject_or_a_place_is_lowered() {
+        assert_eq!(with_lower_case_store("store:LON01").as_deref(), Some("store:lon01"));
+        assert_eq!(with_lower_case_store("till:LON01/T1").as_deref(), Some("till:lon01/T1"));
+        for unchanged in ["store:lon01", "till:lon01/T1", "user:Kit", "zone:North", "LON01"] {
+            assert_eq!(with_lower_case_store(unchanged), None, "{unchanged}");
         }
     }
 

@@ -2,17 +2,22 @@
 //! Decoding accepts every name that earlier versions accepted; `plan` applies the stricter rules
 //! for new names.
 
+mod order;
+
 use std::collections::BTreeSet;
 use std::fmt;
 use std::str::FromStr;
 use std::sync::Arc;
 
+use deunicode::deunicode_char;
+use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 use unicode_normalization::UnicodeNormalization;
 use unicode_normalization::char::is_combining_mark;
 use unicode_security::confusable_detection::skeleton;
 use unicode_security::mixed_script::AugmentedScriptSet;
 
+pub use self::order::{SortKey, compare, sort_key};
 use crate::limits::{NAME_CHARS_MAX, SHOWN_CHARS_MAX, TEXT_CHARS_MAX};
 
 /// Why a text can't be a name.
@@ -55,9 +60,43 @@ pub fn fold(text: &str) -> String {
     caseless::default_case_fold_str(&shown).nfkc().collect::<String>().trim().to_owned()
 }
 
-/// Returns a text's form for searches: folded, without accents, and with a plain apostrophe for
-/// each typographic one.
+/// Returns a text's form for searches: [`unaccented`], and with ASCII for the remaining Latin
+/// letters, such as `ł` and `æ`. Other scripts stay, because their transliterations would match
+/// unrelated words.
 pub fn search_form(text: &str) -> String {
+    let plain = unaccented(text);
+    if plain.is_ascii() {
+        return plain;
+    }
+
+    let mut form = String::with_capacity(plain.len());
+    for c in plain.chars() {
+        let is_latin_letter = matches!(c, '\u{c0}'..='\u{2af}') && c.is_alphabetic();
+        match deunicode_char(c).filter(|_| is_latin_letter) {
+            Some(ascii) => form.push_str(&ascii.to_ascii_lowercase()),
+            None => form.push(c),
+        }
+    }
+    form
+}
+
+/// Returns the words of a name in lower-case ASCII, joined by dashes, for use as an ID or a code.
+/// Empty if the name has no letter or digit.
+pub fn slug(name: &str) -> String {
+    let folded = fold(name);
+    let ascii = String::from_iter(folded.chars().map(|c| match deunicode_char(c) {
+        Some(ascii) if c.is_alphanumeric() => ascii,
+        _ if is_combining_mark(c) => "",
+        Some(_) | None => " ",
+    }));
+
+    let words = ascii.split(|c: char| !c.is_ascii_alphanumeric());
+    words.filter(|word| !word.is_empty()).join("-").to_ascii_lowercase()
+}
+
+/// Returns a text folded, without combining accents, and with a plain apostrophe for each
+/// typographic one. Decisions and the client packages' tables depend on this form.
+pub fn unaccented(text: &str) -> String {
     let folded = fold(text);
     if folded.is_ascii() {
         return folded;
@@ -267,13 +306,34 @@ mod tests {
             ("Straße", "strasse"),
             ("ガード下", "ガード"),
             ("Dover", ""),
+            ("Łódź Widzew", "lodz"),
+            ("Lodz", "ŁÓDŹ"),
+            ("Tromsø", "tromso"),
+            ("Đà Nẵng", "da nang"),
+            ("Diyarbakır", "diyarbakir"),
+            ("Ærø", "aero"),
         ] {
             assert!(has_words(text, &search_form(search)), "{search} in {text}");
         }
         for (text, search) in
-            [("Kingston Gate 114", "kingston 115"), ("Café", "cafés"), ("Dover", "東京")]
+            [("Kingston Gate 114", "kingston 115"), ("Café", "cafés"), ("Dover", "東京"), ("東京", "dong")]
         {
             assert!(!has_words(text, &search_form(search)), "{search} in {text}");
+        }
+    }
+
+    #[test]
+    fn a_slug_keeps_every_letter() {
+        for (name, expected) in [
+            ("Épicerie fine", "epicerie-fine"),
+            ("E\u{301}picerie", "epicerie"),
+            ("Łódź / Północ", "lodz-polnoc"),
+            ("Касса 2", "kassa-2"),
+            (" Café ☕ ", "cafe"),
+            ("snake_case.v2", "snake-case-v2"),
+            ("!!!", ""),
+        ] {
+            assert_eq!(slug(name), expected, "{name}");
         }
     }
 

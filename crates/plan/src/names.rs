@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bailiwick_model::ids::BadId;
 use bailiwick_model::limits::CODE_CHARS_MAX;
-use bailiwick_model::name::{Name, confusable, fold, is_visible, lookup_keys};
+use bailiwick_model::name::{Name, confusable, fold, is_visible, lookup_keys, slug};
 use bailiwick_model::object::{Delta, GroupKind, Object};
 use bailiwick_model::outcome::{Rejection, RejectionCode};
 use bailiwick_model::platform::Platform;
@@ -30,6 +30,8 @@ pub(super) struct Bundles<'a> {
     folded: OnceCell<BTreeMap<String, Vec<&'a str>>>,
     /// Ids and names of the platform's.
     predefined: Vec<(&'a str, &'a str)>,
+    /// Version 1 dropped the letters outside ASCII from a new ID.
+    replays_version_1: bool,
 }
 
 /// Finds the ID of a bundle by its ID or name, as commands do. `kind` is as in `state::SET`.
@@ -74,7 +76,8 @@ impl<'a> Bundles<'a> {
             ),
             _no_bundle => (Vec::new(), Vec::new()),
         };
-        Self { org, kind, ids, folded: OnceCell::new(), predefined }
+        let replays_version_1 = state.replays_version_1();
+        Self { org, kind, ids, folded: OnceCell::new(), predefined, replays_version_1 }
     }
 
     /// The ids of the org's own bundles that are equal when folded.
@@ -165,19 +168,16 @@ impl<'a> Bundles<'a> {
         id.parse().map_err(|why: BadId| Rejection::new(RejectionCode::TextInvalid, why.to_string()))
     }
 
-    /// A name in lower case with dashes, or the kind if it has no ASCII letters or digits.
+    /// A name in lower case with dashes, or the kind if it has no letters or digits.
     fn base_id(&self, name: &Name) -> String {
-        let mut slug = String::new();
-        for c in fold(name.as_str()).chars() {
-            if c.is_ascii_alphanumeric() {
-                slug.push(c);
-            } else if !slug.is_empty() && !slug.ends_with('-') {
-                slug.push('-');
-            }
-        }
+        let mut base = if self.replays_version_1 {
+            slug(&fold(name.as_str()).replace(|c: char| !c.is_ascii(), " "))
+        } else {
+            slug(name.as_str())
+        };
 
         // Leave room for a dash and a number of five digits.
-        let base: String = slug.trim_end_matches('-').chars().take(CODE_CHARS_MAX - 6).collect();
+        base.truncate(CODE_CHARS_MAX - 6);
         if base.is_empty() { self.kind.trim_start_matches("access-").to_owned() } else { base }
     }
 

@@ -14,8 +14,8 @@ use bailiwick_model::mutation::Mutation;
 use bailiwick_model::name::{Name, abbreviate, check_text, is_visible};
 use bailiwick_model::object::Store;
 use bailiwick_model::outcome::{Code, Rejection, RejectionCode};
-use bailiwick_model::path;
 use bailiwick_model::state::{OrgState, State};
+use bailiwick_model::{method, path};
 
 pub(super) use self::tree_row::TreeRow;
 use crate::places::time_zones;
@@ -551,6 +551,14 @@ fn endpoint_faults(
             }
         };
         let present = org.endpoints.get(&id).map(|endpoint| &**endpoint);
+        if present.is_none()
+            && mode != PutMode::Edit
+            && !state.replays_version_1()
+            && let Err(cause) = method::check_new(&row.method)
+        {
+            faults.add(index, "method", RejectionCode::EndpointInvalid, cause);
+            continue;
+        }
 
         // Two rows for one endpoint may differ in name and spelling, but not in anything else.
         let values =
@@ -597,7 +605,7 @@ pub(super) fn endpoint_id_in(
     method: &str,
     path: &str,
 ) -> Result<(EndpointId, path::Template), (&'static str, String)> {
-    let upper = method.trim().to_ascii_uppercase();
+    let upper = method::normalize(method);
     let token = |b: u8| b.is_ascii_uppercase() || b.is_ascii_digit() || b == b'-' || b == b'_';
     if upper.is_empty() || upper.len() > 20 || !upper.bytes().all(token) {
         return Err((

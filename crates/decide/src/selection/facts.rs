@@ -143,7 +143,7 @@ impl<'a> SubjectFacts<'a> {
     /// The request's place, in which a till stands for its store. It is `org` if there is none.
     pub fn place(&self) -> Place {
         let other =
-            || self.target.context.place?.parse().ok().filter(|it| !matches!(it, Place::Store(_)));
+            || self.target.place()?.parse().ok().filter(|it| !matches!(it, Place::Store(_)));
         self.store()
             .map(|store| Place::Store(store.code.clone()))
             .or_else(other)
@@ -154,7 +154,7 @@ impl<'a> SubjectFacts<'a> {
         let action = self.target.action()?;
 
         let find = || {
-            let (code, _) = codes(store_or_till(self.target.context.place?)?)?;
+            let (code, _) = codes(store_or_till(self.target.place()?)?)?;
             action.org.stores.get(code).cloned()
         };
         action.store.get_or_init(find).as_deref()

@@ -149,10 +149,9 @@ impl Amendment {
     }
 }
 
-/// Makes an ID from some words. `None` if they have no ASCII letter or digit.
+/// Makes an ID from some words. `None` if they have no letter or digit.
 pub fn unused_id(words: &str, is_taken: impl Fn(&RuleId) -> bool) -> Option<RuleId> {
-    let parts = words.split(|it: char| !it.is_ascii_alphanumeric()).filter(|it| !it.is_empty());
-    let mut stem = Vec::from_iter(parts).join("-").to_ascii_lowercase();
+    let mut stem = crate::name::slug(words);
     stem.truncate(STEM_CHARS_MAX);
 
     let numbered = (2_u32..).map(|number| format!("{stem}-{number}"));

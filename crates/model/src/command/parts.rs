@@ -186,7 +186,8 @@ pub struct AllocationRow {
 /// A row that creates or edits an endpoint.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct EndpointRow {
-    /// The method, in any case; planning converts it to upper case.
+    /// The method, in any case; planning converts it to upper case. A new endpoint's unusual method
+    /// must be [declared](crate::method).
     pub method: Arc<str>,
     /// The path template as given; planning normalises it.
     pub path: Arc<str>,

@@ -13,8 +13,8 @@ use crate::state::OrgState;
 
 /// The place at which an assignment holds. A zone or a concept includes everything below it, now
 /// and later (UM-9).
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
-#[serde(try_from = "Arc<str>", into = "Arc<str>")]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize)]
+#[serde(into = "Arc<str>")]
 pub enum Place {
     /// The whole org.
     Org,
@@ -152,6 +152,15 @@ impl TryFrom<Arc<str>> for Place {
     }
 }
 
+impl<'de> Deserialize<'de> for Place {
+    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserialize_with_store_code(deserializer, |place: &Self| match place {
+            Self::Store(code) => Some(code),
+            Self::Org | Self::Zone(_) | Self::Concept(_) => None,
+        })
+    }
+}
+
 impl From<Place> for Arc<str> {
     fn from(place: Place) -> Self {
         place.to_string().into()
@@ -242,7 +251,7 @@ mod tests {
             );
         }
         assert_eq!("Org".parse::<Place>(), Ok(Place::Org));
-        for wrong in ["", "north", "till:a/b", "zone:", "org:acme", "store:North"] {
+        for wrong in ["", "north", "till:a/b", "zone:", "org:acme", "store:a b"] {
             assert!(wrong.parse::<Place>().is_err(), "{wrong}");
         }
     }

@@ -10,7 +10,7 @@ use std::ops::Bound;
 
 use bailiwick_model::command::{Command, EndpointRow, PutMode, TillRow};
 use bailiwick_model::ids::{StoreCode, TillCode};
-use bailiwick_model::name::{abbreviate, fold};
+use bailiwick_model::name::{Name, abbreviate, fold};
 use bailiwick_model::outcome::RejectionCode;
 use bailiwick_model::state::OrgState;
 use imbl::OrdMap;
@@ -22,8 +22,6 @@ const ZEROS_MAX: usize = 12;
 /// Number of prefixes that the search keeps after each letter. An org could have thousands of
 /// spellings of one code, and each would cost lookups for every row.
 const SPELLINGS_MAX: usize = 16;
-const ZEROS_DROPPED: &str =
-    "spreadsheets drop leading zeros unless the column is formatted as Text";
 
 /// Adds a fault for each row of an import that would create such a lookalike, and a hint to faults
 /// about unknown stores.
@@ -32,14 +30,20 @@ pub(super) fn add_faults(org: &OrgState, command: &Command, faults: &mut Vec<Row
         Command::PutZones { mode: PutMode::Import, rows, .. } => {
             let codes = rows.iter().map(|row| row.code.as_str());
             faults.extend(key_faults(codes, &org.zones, "code", "zone"));
+            let stored = |code| org.zones.get(code).map(|zone| &zone.name);
+            faults.extend(name_faults(rows.iter().map(|row| (&row.name, stored(&row.code)))));
         }
         Command::PutConcepts { mode: PutMode::Import, rows, .. } => {
             let codes = rows.iter().map(|row| row.code.as_str());
             faults.extend(key_faults(codes, &org.concepts, "code", "concept"));
+            let stored = |code| org.concepts.get(code).map(|concept| &concept.name);
+            faults.extend(name_faults(rows.iter().map(|row| (&row.name, stored(&row.code)))));
         }
         Command::PutStores { mode: PutMode::Import, rows, .. } => {
             let codes = rows.iter().map(|row| row.code.as_str());
             faults.extend(key_faults(codes, &org.stores, "code", "store"));
+            let stored = |code| org.stores.get(code).map(|store| &store.name);
+            faults.extend(name_faults(rows.iter().map(|row| (&row.name, stored(&row.code)))));
         }
         Command::PutTills { mode: PutMode::Import, rows, .. } => {
             for (index, row) in rows.iter().enumerate() {
@@ -52,6 +56,8 @@ pub(super) fn add_faults(org: &OrgState, command: &Command, faults: &mut Vec<Row
         Command::PutUsers { mode: PutMode::Import, rows, .. } => {
             let ids = rows.iter().map(|row| row.id.as_str());
             faults.extend(key_faults(ids, &org.users, "id", "user"));
+            let stored = |id| org.users.get(id).map(|user| &user.name);
+            faults.extend(name_faults(rows.iter().map(|row| (&row.name, stored(&row.id)))));
         }
         Command::PutEndpoints { mode: PutMode::Import, rows, .. } => {
             faults.extend(resource_faults(org, rows));
@@ -77,6 +83,34 @@ fn key_faults<'a, K: Borrow<str> + AsRef<str> + Ord, V>(
         }
     }
     faults
+}
+
+/// Returns a fault for each row whose name is the stored one with `?` for some of its letters.
+/// `names` has the row's name and the stored one.
+fn name_faults<'a>(
+    names: impl Iterator<Item = (&'a Option<Name>, Option<&'a Name>)>,
+) -> Vec<RowFault> {
+    let mut faults = Vec::new();
+    for (row, (new, stored)) in names.enumerate() {
+        if let (Some(new), Some(stored)) = (new, stored)
+            && has_lost_letters(new.as_str(), stored.as_str())
+        {
+            let cause = format!(
+                "`{new}` is the stored name with `?` for letters that the file's encoding lacks: \
+                 save the original as CSV UTF-8"
+            );
+            let code = RejectionCode::TextInvalid.into();
+            faults.push(RowFault { row, column: "name", code, cause });
+        }
+    }
+    faults
+}
+
+fn has_lost_letters(new: &str, stored: &str) -> bool {
+    let is_kept_or_lost = |(new, old): (char, char)| new == old || (new == '?' && !old.is_ascii());
+    new != stored
+        && new.chars().count() == stored.chars().count()
+        && new.chars().zip(stored.chars()).all(is_kept_or_lost)
 }
 
 /// Returns the till of the same store that a row's code resembles.
@@ -108,13 +142,7 @@ fn resource_faults(org: &OrgState, rows: &[EndpointRow]) -> Vec<RowFault> {
 }
 
 fn fault(row: usize, column: &'static str, noun: &str, new: &str, existing: &str) -> RowFault {
-    let is_number = new.bytes().all(|byte| byte.is_ascii_digit());
-    let why = if is_number {
-        ZEROS_DROPPED
-    } else {
-        "they differ only in letter case or invisible characters"
-    };
-
+    let why = difference(new, existing);
     let cause = format!(
         "new {noun} `{}` resembles the existing `{}`: {why}; if both are intended, create the new \
          {noun} individually",
@@ -124,6 +152,24 @@ fn fault(row: usize, column: &'static str, noun: &str, new: &str, existing: &str
     RowFault { row, column, code: RejectionCode::KeyRepeated.into(), cause }
 }
 
+/// Says how a code probably came to differ from its lookalike.
+fn difference(new: &str, existing: &str) -> &'static str {
+    match whole_number(new) {
+        Some(_) if new.contains('.') || existing.contains('.') => {
+            "data tools add `.0` to a code unless the column is read as text"
+        }
+        Some(_) => "spreadsheets drop leading zeros unless the column is formatted as Text",
+        None => "they differ only in letter case or invisible characters",
+    }
+}
+
+/// The digits of a code such as `4100` or `4100.0`.
+fn whole_number(code: &str) -> Option<&str> {
+    let (whole, fraction) = code.split_once('.').unwrap_or((code, "0"));
+    let is_number = whole.bytes().all(|byte| byte.is_ascii_digit());
+    (is_number && matches!(fraction, "0" | "00")).then_some(whole)
+}
+
 /// Adds the store that was probably meant to each fault about an unknown one. `stores` has the
 /// store of each row.
 fn suggest_stores(org: &OrgState, stores: &[&StoreCode], faults: &mut [RowFault]) {
@@ -131,7 +177,8 @@ fn suggest_stores(org: &OrgState, stores: &[&StoreCode], faults: &mut [RowFault]
         if let Some(code) = stores.get(fault.row)
             && let Some(similar) = lookalike(code.as_str(), &|from| first(&org.stores, from))
         {
-            fault.cause.push_str(&format!("; did you mean `{similar}`? ({ZEROS_DROPPED})"));
+            let why = difference(code.as_str(), similar);
+            fault.cause.push_str(&format!("; did you mean `{similar}`? ({why})"));
         }
     }
 }
@@ -147,7 +194,7 @@ fn first<'a, K: Borrow<str> + AsRef<str> + Ord, V>(
         .map(|(code, _)| code.as_ref())
 }
 
-/// Returns the existing code that differs from a new one only in letter case or leading zeros.
+/// Returns the existing code that differs from a new one only in case, leading zeros or `.0`.
 /// `first` returns the first existing code at or after a text, so that the search takes a few
 /// lookups, however many codes there are.
 fn lookalike<'a>(new: &str, first: &dyn Fn(&str) -> Option<&'a str>) -> Option<&'a str> {
@@ -156,8 +203,9 @@ fn lookalike<'a>(new: &str, first: &dyn Fn(&str) -> Option<&'a str>) -> Option<&
         return None;
     }
 
-    if new.bytes().all(|byte| byte.is_ascii_digit()) {
-        return (1..=ZEROS_MAX).find_map(|zeros| existing(&("0".repeat(zeros) + new)));
+    if let Some(whole) = whole_number(new) {
+        let padded = (0..=ZEROS_MAX).map(|zeros| "0".repeat(zeros) + whole);
+        return padded.chain([format!("{whole}.0")]).find_map(|code| existing(&code));
     }
 
     // Try each letter in both cases, and keep only the prefixes of existing codes.
