@@ -36,6 +36,33 @@ fn arguments_produce_the_expected_exit_code_and_error_message() {
 }
 
 #[test]
+fn saved_profiles_are_listed_without_secrets_and_named_if_none_is_selected() {
+    let config = tempfile::tempdir().expect("a directory");
+    let directory = config.path().join("bailiwick");
+    std::fs::create_dir(&directory).expect("created");
+    std::fs::write(directory.join("shop.token"), "bw_secret").expect("written");
+    let profiles = "\
+        [profile.shop]\nnodes = ['a:1']\nca = 'ca'\ntoken_file = 'shop.token'\norg = 'acme'\n\
+        [profile.live]\nnodes = ['b:1']\nca = 'ca'\ncertificate = 'me'\nread_only = true\n";
+    std::fs::write(directory.join("config.toml"), profiles).expect("written");
+    let run = |words: &[&str]| {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_bailiwick"));
+        command.args(words).env_clear().env("XDG_CONFIG_HOME", config.path());
+        command.output().expect("the binary runs")
+    };
+
+    let listed = text(&run(&["profile", "list", "--csv"]).stdout);
+    assert_eq!(
+        Vec::from_iter(listed.lines().skip(1)),
+        ["live,,,certificate,read-only,b:1", "shop,,acme,token,read-write,a:1"]
+    );
+
+    let refused = run(&["whoami"]);
+    assert_eq!(refused.status.code(), Some(2));
+    assert!(text(&refused.stderr).contains("the saved profiles are live, shop"), "{refused:?}");
+}
+
+#[test]
 fn errors_are_printed_as_json_with_the_json_flag() {
     let output = bailiwick(&["--json", "whoami"]);
     let value: serde_json::Value =

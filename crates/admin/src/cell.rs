@@ -48,6 +48,11 @@ pub enum Damage {
          save it again"
     )]
     WrongEncoding,
+    #[error(
+        "text whose letters became `?` because the file's encoding lacks them: save the original \
+         as CSV UTF-8, or import the workbook"
+    )]
+    LostLetters,
     #[error("the error value of a formula: correct the formula")]
     FormulaError,
     #[error(
@@ -73,7 +78,8 @@ impl fmt::Display for DamagedCell {
             Damage::Rounded
             | Damage::ConvertedToDate
             | Damage::Placeholder
-            | Damage::WrongEncoding => {
+            | Damage::WrongEncoding
+            | Damage::LostLetters => {
                 write!(
                     f,
                     "`{text}` looks like {damage}; to use the text literally, write `'{text}`"
@@ -228,9 +234,18 @@ fn detect_damage(cell: &str) -> Option<Damage> {
         Some(Damage::Placeholder)
     } else if cell.contains('\u{fffd}') || is_mojibake(cell) {
         Some(Damage::WrongEncoding)
+    } else if has_lost_letters(cell) {
+        Some(Damage::LostLetters)
     } else {
         None
     }
+}
+
+/// Whether question marks stand for letters, as in `????` and `Gda?sk`, and not for a URL's query.
+fn has_lost_letters(text: &str) -> bool {
+    let mut after_marks = text.split('?').skip(1);
+    let is_in_word = after_marks.any(|rest| rest.starts_with(char::is_alphabetic));
+    (text.contains("??") && !text.starts_with('/')) || (is_in_word && !text.contains(['/', '=']))
 }
 
 /// Whether the text is in scientific notation: `4.2E+11`.

@@ -11,6 +11,7 @@ use std::sync::LazyLock;
 use bailiwick_policy::condition::explicit_time_zone;
 use bailiwick_policy::ids::{ExternalId, ObjectId, UserId};
 use bailiwick_policy::model::hours::Hours;
+use bailiwick_policy::model::method;
 use bailiwick_policy::object::{Attachment, AttachmentValue, Endpoint, User, UserMore};
 use bailiwick_policy::report::list::{GroupFilter, Item, List};
 use bailiwick_policy::state::Via;
@@ -415,7 +416,7 @@ fn endpoint_row(endpoint: &Endpoint) -> [Value; ENDPOINT_COLUMNS.len()] {
     let permissions =
         routes.into_iter().flat_map(|routes| &routes.permissions).map(ToString::to_string);
     [
-        text(&endpoint.method),
+        text(method::declared(&endpoint.method)),
         text(&endpoint.template),
         optional(endpoint.resource.as_ref()),
         text(endpoint.class),

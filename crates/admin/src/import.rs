@@ -6,7 +6,8 @@
 //!
 //! The code has three layers. Each imports only from those listed after it:
 //!
-//! 1. `converting` turns the records of a table into rows, notes and commands.
+//! 1. `converting` turns the records of a table into rows, notes and commands. Beside it,
+//!    [`matrix`] reads permission matrices.
 //! 2. `reading` turns bytes into a table: encodings, CSV and workbooks. It chooses the delimiter
 //!    and the sheet by which of them gives a header that is recognised.
 //! 3. `recognising` knows the kinds of file, their columns and headers, and the caller's options.
@@ -17,6 +18,8 @@ pub mod causes;
 mod converting;
 mod error;
 pub mod limits;
+pub mod matrix;
+pub mod matrix_change;
 mod reading;
 mod recognising;
 mod spelling;
@@ -43,7 +46,7 @@ pub(crate) use self::recognising::columns::{TRIAL, WEEKLY_HOURS};
 pub use self::recognising::dates::DateOrder;
 pub use self::recognising::kind::ImportKind;
 pub use self::recognising::layout::{
-    Deferral, HiddenRows, LabelOptions, Layout, SyncOptions, UserOptions,
+    Deferral, HiddenRows, LabelOptions, Layout, PlaceOptions, SyncOptions, UserOptions,
 };
 pub use self::recognising::providers::Provider;
 pub use self::recognising::syntax::OptionSyntax;

@@ -7,22 +7,11 @@ use std::time::Duration;
 
 use bailiwick_policy::access::{Class, Grant, Levels};
 use bailiwick_policy::ids::{EndpointId, ResourceId, Revision};
-use bailiwick_policy::name::{Name, fold};
 use bailiwick_rpc::api::{At, FeedStart, Receipt};
 use encoding_rs::Encoding;
 
 pub use self::domain::*;
 pub use self::error::ParseError;
-
-/// Derives the text of an ID from a name: its ASCII letters and digits, with dashes between words.
-/// The result may be empty.
-pub fn id_text(name: &Name) -> String {
-    let text: String = fold(name.as_str())
-        .chars()
-        .map(|c| if c.is_ascii_alphanumeric() { c } else { ' ' })
-        .collect();
-    text.split_whitespace().collect::<Vec<_>>().join("-")
-}
 
 /// Parses a consistency level: `local`, `max_staleness=D`, `at_least=RECEIPT`, `linearizable` or
 /// `at_exactly=REV`.

@@ -16,6 +16,8 @@ mod open_stores;
 mod other_org;
 #[cfg(test)]
 mod rule_tests;
+#[cfg(test)]
+mod selection_tests;
 mod source;
 #[cfg(test)]
 mod source_tests;
@@ -26,14 +28,15 @@ mod tests;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::ids::{OrgCode, Tick};
 use bailiwick_policy::preview::Preview;
-use bailiwick_policy::report::document::{BadDocument, Document};
+use bailiwick_policy::report::document::{BadDocument, Document, SelectionError};
 use bailiwick_policy::state::{OrgState, State};
 use bailiwick_rpc::api::ApiError;
 
 pub use self::batches::has_interim_access;
-pub use self::export::{Caller, PolicyExport, export};
+pub use self::export::{Caller, PolicyExport, export, export_selection};
 pub use self::locate::locate_rejection;
-pub use self::omissions::{ended_loans, pruned, uncompared};
+use self::omissions::uncompared;
+pub use self::omissions::{ended_loans, pruned};
 pub use self::source::{Source, load};
 pub use self::standalone::Standalone;
 use crate::submit::{TOO_LARGE, can_be_previewed};
@@ -64,6 +67,8 @@ pub enum PolicyFileError {
          right organisation"
     )]
     OtherOrg { origin: String, target: String },
+    #[error(transparent)]
+    Selection(#[from] SelectionError),
     #[error(
         "{TOO_LARGE}: apply the file without --prune first, then with it; if it is still too \
          large, apply one section at a time"
@@ -96,6 +101,8 @@ impl PolicyFileError {
             Self::Truncated => "export_truncated",
             Self::Invalid { .. } => "invalid_policy_file",
             Self::OtherOrg { .. } => "export_of_other_org",
+            Self::Selection(SelectionError::Differs(_)) => "copy_differs",
+            Self::Selection(_) => "invalid_selection",
             Self::PruneTooLarge => "too_large_to_preview",
             Self::InterimAccess => "interim_access",
             Self::UnknownOrg(_) => "org_unknown",
@@ -111,7 +118,8 @@ impl PolicyFileError {
 pub struct ApplyOptions {
     /// Removes the objects that a section of the file omits.
     pub prune: bool,
-    /// Removes endpoints even if a broader endpoint would then permit their calls.
+    /// Removes endpoints even if a broader endpoint would then permit their calls, and copies a
+    /// selection even if it then grants other access than at its source.
     pub force: bool,
     /// Accepts the export of another organisation. The target keeps its name and its owners.
     pub from_other_org: bool,
@@ -122,13 +130,28 @@ pub struct ApplyOptions {
 /// With `prune`, objects that a section of the file omits are removed. That is refused if the
 /// change is too large for one preview, because nobody could review what would be lost.
 pub fn plan(
-    mut source: Source,
+    source: Source,
     state: &State,
     code: &OrgCode,
     options: ApplyOptions,
 ) -> Result<Vec<Command>, PolicyFileError> {
+    Ok(plan_with_warnings(source, state, code, options)?.0)
+}
+
+/// Like [`plan`], with the warnings that the cluster cannot derive from the batches.
+pub fn plan_with_warnings(
+    mut source: Source,
+    state: &State,
+    code: &OrgCode,
+    options: ApplyOptions,
+) -> Result<(Vec<Command>, Vec<String>), PolicyFileError> {
     let ApplyOptions { prune, force, from_other_org } = options;
     let org = find_org(state, code)?;
+    if source.file.selection.is_some() {
+        return plan_selection(source, state, org, options);
+    }
+
+    let warnings = uncompared(&source, state, code, prune);
     if from_other_org {
         other_org::keep_identity(&mut source.file, org);
     } else {
@@ -149,16 +172,33 @@ pub fn plan(
             exceptions::check(&document, org, &changes)?;
             Ok(changes)
         })
-        .map_err(|error| PolicyFileError::Invalid {
-            line: locate::line_of(&text, &error.place),
-            error,
-        })?;
+        .map_err(|error| located(&text, error))?;
     let removes = changes.iter().any(|change| change.after.is_none());
     let commands = batches::split(org, changes)?;
     if prune && removes && !can_be_previewed(&commands) {
         return Err(PolicyFileError::PruneTooLarge);
     }
-    Ok(commands.into_iter().map(|command| command.with_force(force)).collect())
+    Ok((commands.into_iter().map(|command| command.with_force(force)).collect(), warnings))
+}
+
+fn plan_selection(
+    Source { text, file, .. }: Source,
+    state: &State,
+    org: &OrgState,
+    options: ApplyOptions,
+) -> Result<(Vec<Command>, Vec<String>), PolicyFileError> {
+    if options.prune {
+        let message = "the file is a selection, which removes nothing: apply it without pruning";
+        return Err(SelectionError::Invalid(message.to_owned()).into());
+    }
+
+    let document = Document::from_file(file, org, false).map_err(|error| located(&text, error))?;
+    let (changes, warnings) = document.copy_to(state, org, options.force)?;
+    Ok((batches::split(org, changes)?, warnings))
+}
+
+fn located(text: &str, error: BadDocument) -> PolicyFileError {
+    PolicyFileError::Invalid { line: locate::line_of(text, &error.place), error }
 }
 
 /// Returns the changes and the impact of the commands from [`plan`], without validating them. The

@@ -81,6 +81,8 @@ pub enum Content {
     /// An error as text or JSON. Holds its first line or its message, shortened and escaped.
     ErrorMessage(String),
     LfsPointer,
+    /// Markdown with a table.
+    MarkdownTable,
     /// An export of an organisation's policy, with its header line. Holds the organisation.
     PolicyExport(String),
     /// An xlsx, xlsm, xlsb or ods workbook, or any file in the container format of xls.
@@ -102,7 +104,14 @@ impl Content {
             Self::LfsPointer => "fetch its content with `git lfs pull`",
             Self::Archive(_) => "extract it first",
             Self::PolicyExport(_) => "apply it with `bailiwick policy apply`",
-            Self::Workbook => "import it with `bailiwick import`",
+            Self::Workbook => {
+                "import a permission matrix with `bailiwick import matrix`, and a list with \
+                 `bailiwick import`"
+            }
+            Self::MarkdownTable => {
+                "paste the table into a spreadsheet; `bailiwick import matrix` reads a permission \
+                 matrix from a CSV, xlsx, xls or ods file"
+            }
             Self::Xml | Self::Json | Self::Document(_) | Self::Binary => {
                 "check that it is the right file"
             }
@@ -128,6 +137,7 @@ impl fmt::Display for Content {
             Self::Json => f.write_str("a JSON document"),
             Self::ErrorMessage(text) => write!(f, "an error message (`{text}`)"),
             Self::LfsPointer => f.write_str("a Git LFS pointer"),
+            Self::MarkdownTable => f.write_str("a Markdown table"),
             Self::PolicyExport(org) => write!(f, "the policy file of org `{org}`"),
             Self::Workbook => f.write_str("a spreadsheet workbook"),
             Self::Archive(format) => write!(f, "a compressed file or archive ({format})"),
@@ -214,11 +224,22 @@ fn sniff_text(text: &str) -> Option<Content> {
     if let Some(org) = header.and_then(|rest| rest.split_whitespace().next()) {
         return Some(Content::PolicyExport(abbreviate(org)));
     }
+    if text.lines().any(is_markdown_rule) {
+        return Some(Content::MarkdownTable);
+    }
     let status = lower.trim_start_matches(|c: char| c.is_ascii_digit() || c == ':' || c == ' ');
     let is_error = ERROR_PREFIXES.iter().any(|prefix| lower.starts_with(prefix))
         || HTTP_ERRORS.contains(&status.trim_end_matches('.'))
         || (lower.starts_with("http/") && lower.contains(' '));
     is_error.then(|| Content::ErrorMessage(abbreviate(text.lines().next().unwrap_or_default())))
+}
+
+/// Whether a line separates the header of a Markdown table from its rows: `|---|:-:|`. An indented
+/// one may be part of a text in a YAML document.
+fn is_markdown_rule(line: &str) -> bool {
+    let is_rule = |cell: &str| cell.contains('-') && cell.chars().all(|c| "-: ".contains(c));
+    let cells = line.trim_end().trim_matches('|');
+    !line.starts_with(' ') && cells.contains('|') && cells.split('|').all(is_rule)
 }
 
 /// The message of a JSON object that reports an error, in the shapes that HTTP APIs use.
@@ -244,7 +265,8 @@ mod tests {
     #[test]
     fn leftovers_of_failed_steps_are_recognised() {
         let error = |text: &str| Content::ErrorMessage(text.to_owned());
-        let cases: [(&[u8], Content); 14] = [
+        let cases: [(&[u8], Content); 15] = [
+            (b"# Roles\n\n| Task | Admin |\n|---|:-:|\n| Refund | Y |\n", Content::MarkdownTable),
             (b"", Content::Empty),
             (b"\xef\xbb\xbf \r\n", Content::Empty),
             (b"\n<!DOCTYPE html>\n<title>Sign in</title>", Content::Html),

@@ -127,10 +127,8 @@ fn parse_count(text: &str, line: u64) -> Result<u64, RowError> {
         return Ok(1);
     }
 
-    text.parse().map_err(|_| RowError {
-        line,
-        column: "count".to_owned(),
-        code: RowErrorCode::InvalidValue,
-        message: format!("invalid value `{}`: expected a whole number", abbreviate(text)),
+    text.parse().map_err(|_| {
+        let message = format!("invalid value `{}`: expected a whole number", abbreviate(text));
+        RowError::new(line, "count", RowErrorCode::InvalidValue, message)
     })
 }

@@ -2,17 +2,22 @@
 //! implement it in memory.
 
 use std::any::Any;
+use std::fmt;
 use std::path::PathBuf;
+use std::sync::Arc;
 
 pub use bailiwick_admin::backend::{CallError, SubmitOutcome};
-use bailiwick_policy::ids::RequestId;
+use bailiwick_policy::ids::{OrgCode, RequestId};
 use bailiwick_rpc::api::{
     At, BackupReply, BackupRequest, MemberChangeReply, MemberChangeRequest, SubmitRequest,
     UpgradeReply, UpgradeRequest,
 };
 use bailiwick_rpc::call::Call;
 use futures::future::BoxFuture;
+use serde::Serialize;
 use tokio::sync::watch;
+
+use crate::args::Common;
 
 /// The state of the connection to the cluster.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -31,6 +36,56 @@ pub struct Health {
     pub down: Vec<u64>,
     /// Why the sign-in cannot be refreshed, with the remedy.
     pub sign_in_problem: Option<String>,
+}
+
+/// Where a connection leads.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Target {
+    /// The flags that selected it.
+    pub common: Common,
+    /// The profile that the settings come from, which may be the default one.
+    pub profile: Option<String>,
+    /// The cluster's name for people: the profile's environment or name, `dev`, or an address.
+    pub environment: String,
+    /// The organisation for commands that name none.
+    pub org: Option<OrgCode>,
+    /// Whether all changes are refused.
+    pub read_only: bool,
+}
+
+/// A further connection, usually to another cluster.
+#[derive(Clone)]
+pub struct Connection {
+    pub api: Arc<dyn Api>,
+    pub target: Target,
+    /// Keeps a sign-in from `login --sso` valid until it is dropped.
+    pub(crate) _refresher: Arc<dyn Send + Sync>,
+}
+
+impl PartialEq for Connection {
+    fn eq(&self, other: &Self) -> bool {
+        Arc::ptr_eq(&self.api, &other.api)
+    }
+}
+
+impl Eq for Connection {}
+
+impl fmt::Debug for Connection {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Connection").field(&self.target).finish()
+    }
+}
+
+/// A profile of the configuration file, without its secrets.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
+pub struct SavedProfile {
+    pub name: String,
+    pub environment: Option<String>,
+    pub org: Option<String>,
+    pub nodes: Vec<String>,
+    /// `certificate`, `token`, `sso` or `none`.
+    pub authentication: &'static str,
+    pub read_only: bool,
 }
 
 /// A request or a reply.
@@ -73,6 +128,14 @@ pub trait Api: Send + Sync + 'static {
     fn nodes(&self) -> Vec<String>;
     /// The directory in which imports record their progress, if there is one.
     fn jobs_directory(&self) -> Option<PathBuf>;
+    /// The user's saved profiles, in the order of their names.
+    fn profiles(&self) -> Result<Vec<SavedProfile>, CallError> {
+        Ok(Vec::new())
+    }
+    /// Opens the connection that these flags select. It calls a node only to refresh a sign-in.
+    fn connect<'a>(&'a self, _common: &'a Common) -> BoxFuture<'a, Result<Connection, CallError>> {
+        Box::pin(async { Err(CallError::Refused("no other cluster is available".to_owned())) })
+    }
 }
 
 impl dyn Api {

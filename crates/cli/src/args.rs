@@ -122,9 +122,20 @@ pub enum Verb {
     /// Open the console with a five-minute guided tour of the demo organisation
     #[command(after_help = "Example:\n  bailiwick --dev tour")]
     Tour,
+    /// List the saved profiles
+    #[command(subcommand, arg_required_else_help = true)]
+    Profile(ProfileVerb),
     /// Generate shell completion and man pages
     #[command(subcommand, arg_required_else_help = true)]
     Setup(SetupVerb),
+}
+
+/// Subcommands of `profile`.
+#[derive(clap::Subcommand, Clone, PartialEq, Eq, Debug)]
+pub enum ProfileVerb {
+    /// List the profiles that --profile can select, without their credentials
+    #[command(after_help = "Example:\n  bailiwick profile list")]
+    List,
 }
 
 /// Subcommands of `setup`.
@@ -240,10 +251,12 @@ Examples:
 Columns (* = required):
   endpoints  method* path* resource class level name scopes all_scopes permissions open instance
              Separate scopes with spaces, commas or `|`, and permissions with commas or `|`.
+             A row can have several methods. Declare an unusual one, as in custom:BREW.
   zones      code* name* parent
   concepts   code* name* parent
   stores     code* name* external_ids zone concept latitude longitude time_zone language currency
              hours.weekly, such as 'Mon-Sat 9am-8pm' or 'Mo-Fr 08:00-18:00; Su off', or inherit
+             zone and concept take a code or a name, as parent does.
              With --daily-hours, each day has its own column instead.
              access_group and tills are read only if you name their columns with --map.
   tills      store* code* name
@@ -270,6 +283,7 @@ Examples:
   bailiwick --dev import users entra.csv --default place=zone:north --map externalId=id --dry-run
   bailiwick --dev import stores stores.csv --ignore zone --default currency=GBP --dry-run
   bailiwick --dev import stores stores.xlsx --sheet Open --dry-run
+  bailiwick --dev import stores stores.csv --code-from-name --create-zones --dry-run
   bailiwick --dev import openapi openapi.yaml --read-prefix /search --dry-run
   bailiwick --dev import endpoints --resume 01JD3ZK5V8ABCDEFGHJKMNPQRS")]
     Import(ImportVerb),

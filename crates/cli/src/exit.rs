@@ -37,8 +37,8 @@ impl From<Exit> for ExitCode {
 pub enum CliError {
     /// The command line is wrong. The text says what is wrong and what would be right.
     Usage(String),
-    /// Neither the flags nor a profile say which cluster to call.
-    NoCluster,
+    /// Neither the flags nor a profile say which cluster to call. Has the names of the profiles.
+    NoCluster(Vec<String>),
     /// Something on this machine is wrong: a file, a setting.
     Local(String),
     /// The cluster gave no answer.
@@ -52,7 +52,7 @@ impl CliError {
     /// The exit code.
     pub fn exit(&self) -> Exit {
         match self {
-            Self::Usage(_) | Self::NoCluster => Exit::Usage,
+            Self::Usage(_) | Self::NoCluster(_) => Exit::Usage,
             Self::Local(_) | Self::Call(_) => Exit::Failed,
             Self::ReaderGone => Exit::Done,
         }
@@ -61,7 +61,7 @@ impl CliError {
     /// The code of the error for `--json`.
     pub fn code(&self) -> &str {
         match self {
-            Self::Usage(_) | Self::NoCluster => "usage",
+            Self::Usage(_) | Self::NoCluster(_) => "usage",
             Self::Local(_) => "local",
             Self::Call(fault) => fault.code(),
             Self::ReaderGone => "reader_gone",
@@ -73,7 +73,13 @@ impl std::fmt::Display for CliError {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             Self::Usage(message) | Self::Local(message) => f.write_str(message),
-            Self::NoCluster => f.write_str(
+            Self::NoCluster(profiles) if !profiles.is_empty() => write!(
+                f,
+                "no profile selected: pass --profile or set BAILIWICK_PROFILE; the saved profiles \
+                 are {}",
+                profiles.join(", ")
+            ),
+            Self::NoCluster(_) => f.write_str(
                 "no cluster specified: pass --dev, --profile NAME, or --nodes and --ca with a \
                  credential such as --token-file",
             ),
@@ -86,6 +92,15 @@ impl std::fmt::Display for CliError {
 impl From<CallError> for CliError {
     fn from(fault: CallError) -> Self {
         Self::Call(fault)
+    }
+}
+
+impl From<CliError> for CallError {
+    fn from(error: CliError) -> Self {
+        match error {
+            CliError::Call(fault) => fault,
+            other => Self::Refused(other.to_string()),
+        }
     }
 }
 

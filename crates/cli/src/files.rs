@@ -1,6 +1,7 @@
 //! The subcommands `export org` and `policy apply`. Both rebuild the organisation's state from its
 //! lists, at one revision.
 
+pub(crate) mod copy;
 pub(crate) mod diff;
 pub(crate) mod export;
 pub mod import;
@@ -16,6 +17,7 @@ use bailiwick_admin::policy_file::{self, ApplyOptions, PolicyFileError};
 use bailiwick_admin::results::change::ImpactReport;
 use bailiwick_admin::yaml::Budget;
 use bailiwick_policy::command::Command;
+use bailiwick_policy::document::{Selected, SelectionError};
 use bailiwick_policy::ids::{ObjectId, OrgCode, RequestId, Revision};
 use bailiwick_policy::impact::Impact;
 use bailiwick_policy::object::{Meta, Object, Scope};
@@ -72,6 +74,24 @@ pub(crate) async fn export(
         text.into_bytes(),
         &format!("the policy of organisation `{org}` at revision {revision}"),
     )
+}
+
+/// Exports some objects with what they depend on.
+pub(crate) async fn export_selection(
+    context: &Context<'_>,
+    file: Option<&Path>,
+    selected: &[Selected],
+    json: bool,
+) -> Result<Exported, CliError> {
+    let file = new_file::named(file);
+    let json = file_format::is_json(file, json, YAML)?;
+    let reply = copy::read_selection(context, selected, json, context.at_for_change()).await?;
+
+    let text = match serde_json::from_str::<serde_json::Value>(&reply.text) {
+        Ok(value) if file.is_none() => safe_json(&value) + "\n",
+        _as_it_is => reply.text,
+    };
+    Exported::to(file, text.into_bytes(), &format!("the selection at revision {}", reply.revision))
 }
 
 /// The result of `policy apply`.
@@ -137,7 +157,7 @@ pub(crate) async fn apply(
             revision: planned.revision,
             receipt: None,
             changed: false,
-            warnings: planned.uncompared,
+            warnings: planned.own_warnings,
             request_id: None,
             impact: ImpactReport::from(&Impact::default()),
             file: args.file.clone(),
@@ -157,6 +177,7 @@ pub(crate) async fn apply(
         local_preview: local_preview.as_ref(),
         warnings: &warnings,
         pruned: &pruned,
+        always_asks: args.copied.is_some(),
         ..WriteOptions::default()
     };
 
@@ -198,7 +219,14 @@ pub(crate) async fn commands(context: &Context<'_>, args: &Apply) -> Result<Plan
 
 /// Like [`plan`], for a caller that sends the batches one after the other.
 async fn plan_to_apply(context: &Context<'_>, args: &Apply) -> Result<Planned, CliError> {
-    let planned = plan(context, &args.file, args.into()).await?;
+    let planned = match &args.copied {
+        Some(text) => {
+            let planned = plan_text(context, &args.file, text.clone().into(), args.into()).await?;
+            // Nobody has seen the lines of a copy.
+            Planned { text: PolicyText { bytes: Vec::new(), ..planned.text }, ..planned }
+        }
+        None => plan(context, &args.file, args.into()).await?,
+    };
     if !args.allow_interim_access
         && policy_file::has_interim_access(&planned.state, &planned.commands)
     {
@@ -222,8 +250,8 @@ pub(crate) struct Planned {
     /// The revision that the file was compared with.
     pub revision: Revision,
     pub text: PolicyText,
-    /// Warnings about the grants that the comparison does not cover.
-    pub uncompared: Vec<String>,
+    /// The warnings of the comparison, such as the grants that it does not cover.
+    pub own_warnings: Vec<String>,
     /// The policy at that revision, as far as the caller sees it.
     state: State,
 }
@@ -232,7 +260,7 @@ impl Planned {
     fn warnings(&self) -> Vec<String> {
         policy_file::ended_loans(&self.commands)
             .into_iter()
-            .chain(self.uncompared.clone())
+            .chain(self.own_warnings.clone())
             .collect()
     }
 }
@@ -258,6 +286,15 @@ pub(crate) async fn plan(
     path: &Path,
     options: ApplyOptions,
 ) -> Result<Planned, CliError> {
+    plan_text(context, path, read_document(path)?, options).await
+}
+
+async fn plan_text(
+    context: &Context<'_>,
+    path: &Path,
+    bytes: Vec<u8>,
+    options: ApplyOptions,
+) -> Result<Planned, CliError> {
     let convert = |error| match error {
         PolicyFileError::Yaml(_) | PolicyFileError::Truncated | PolicyFileError::Invalid { .. } => {
             file_error(path, error)
@@ -265,11 +302,13 @@ pub(crate) async fn plan(
         PolicyFileError::OtherOrg { .. } => {
             file_error(path, format!("{error}, or pass --from-other-org to copy it"))
         }
+        PolicyFileError::Selection(SelectionError::Differs(_)) => {
+            CliError::Local(format!("{error}; align them, or pass --force to accept that"))
+        }
         PolicyFileError::PruneTooLarge => CliError::Local(format!("--prune: {error}")),
         PolicyFileError::Encode(error) => CallError::Api(error).into(),
         other => CliError::Local(other.to_string()),
     };
-    let bytes = read_document(path)?;
     let file = policy_file::load(&bytes, Budget::LOCAL).map_err(convert)?;
     let org = context.org().await?;
     let (mut state, revision) = read_state(context, &org).await?;
@@ -277,10 +316,10 @@ pub(crate) async fn plan(
     if file.lists_limits() {
         state.tick = context.now().await?;
     }
-    let uncompared = policy_file::uncompared(&file, &state, &org, options.prune);
-    let commands = policy_file::plan(file, &state, &org, options).map_err(convert)?;
+    let (commands, own_warnings) =
+        policy_file::plan_with_warnings(file, &state, &org, options).map_err(convert)?;
     let text = PolicyText { path: path.to_owned(), bytes };
-    Ok(Planned { commands, revision, text, uncompared, state })
+    Ok(Planned { commands, revision, text, own_warnings, state })
 }
 
 /// Reads, at one revision, the part of the state that a policy file describes.

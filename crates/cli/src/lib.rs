@@ -7,8 +7,9 @@
 //! a typed result for `output`, or the commands of a change, which `write` submits. Each group of
 //! modules below uses only the groups above it.
 
-pub mod api;
 pub mod args;
+
+pub mod api;
 mod escape;
 pub mod exit;
 mod http;

@@ -2,6 +2,7 @@
 
 pub mod answer;
 pub mod as_of;
+mod copying;
 pub(crate) mod dispatch;
 pub(crate) mod offline;
 pub(crate) mod open_console;
@@ -32,7 +33,9 @@ pub(crate) async fn in_mode(
     command: &Subcommand,
     out: &mut Out<'_>,
 ) -> Result<Exit, CliError> {
-    if mode.is_direct(command) {
+    if let Action::Change(Change::Copy(original, args)) = dispatch::action(context, command) {
+        Box::pin(copying::copy(context, mode, &original, args, out)).await
+    } else if mode.is_direct(command) {
         subcommand(context, command, out).await
     } else if let Some(when) = &mode.when {
         Box::pin(scheduling::schedule(context, mode, when, command, out)).await
@@ -172,11 +175,8 @@ async fn propose(
     }
     context.writable()?;
     let exit = subcommand(&context, command, out).await?;
-    if let Some(import) = command.as_import()
-        && exit == Exit::Done
-        && !out.json
-    {
-        let batches = if import.users.sync {
+    if matches!(command, Subcommand::Import(_)) && exit == Exit::Done && !out.json {
+        let batches = if command.as_import().is_some_and(|import| import.users.sync) {
             "suspensions take effect at once, and each other batch"
         } else {
             "each batch"
@@ -286,6 +286,7 @@ async fn submit(
             let result = files::apply(context, args, retry_key, out).await?;
             out.report(&result)
         }
+        Change::Copy(..) => Err(files::copy::nested()),
         Change::Approve(args) => {
             let approval = proposals::approve(context, args, out).await?;
             out.report(&approval)
@@ -323,7 +324,7 @@ pub(crate) fn can_be_proposed(subcommand: &Subcommand) -> bool {
         | Subcommand::Undo { .. }
         | Subcommand::Review(_) => true,
         Subcommand::Policy(verb) => matches!(verb, PolicyVerb::Apply(_) | PolicyVerb::Exclusion(_)),
-        Subcommand::Import(verb) => matches!(verb, ImportVerb::File(_)),
+        Subcommand::Import(verb) => !matches!(verb, ImportVerb::Jobs(_)),
         Subcommand::Schedule(verb) => matches!(verb, ScheduleVerb::Cancel { .. }),
         Subcommand::Cluster(verb) => matches!(verb, ClusterVerb::Catalogue(_)),
         Subcommand::User(verb) => {

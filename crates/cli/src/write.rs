@@ -60,6 +60,8 @@ pub(crate) struct WriteOptions<'a> {
     pub pruned: &'a [String],
     /// Whether the user has already confirmed the change, by a prompt of its own.
     pub is_confirmed: bool,
+    /// Whether a terminal asks for confirmation, however small the risk is.
+    pub always_asks: bool,
 }
 
 /// Submits or proposes the commands, after a confirmation if one is needed. Only the impact, the

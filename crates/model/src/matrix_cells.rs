@@ -205,7 +205,10 @@ impl Column {
     /// Whether a row belongs to a matrix with columns of this kind.
     pub fn has_row(&self, row: &Row) -> bool {
         match row {
-            Row::Resource(..) | Row::Endpoint(_) | Row::AllEndpoints(..) | Row::FutureEndpoints(..) => {
+            Row::Resource(..)
+            | Row::Endpoint(_)
+            | Row::AllEndpoints(..)
+            | Row::FutureEndpoints(..) => {
                 matches!(self, Self::Group(_) | Self::New(BundleKind::Group, _))
             }
             Row::Module(_) => matches!(self, Self::Set(_) | Self::New(BundleKind::Set, _)),

@@ -315,9 +315,12 @@ mod tests {
         ] {
             assert!(has_words(text, &search_form(search)), "{search} in {text}");
         }
-        for (text, search) in
-            [("Kingston Gate 114", "kingston 115"), ("Café", "cafés"), ("Dover", "東京"), ("東京", "dong")]
-        {
+        for (text, search) in [
+            ("Kingston Gate 114", "kingston 115"),
+            ("Café", "cafés"),
+            ("Dover", "東京"),
+            ("東京", "dong"),
+        ] {
             assert!(!has_words(text, &search_form(search)), "{search} in {text}");
         }
     }

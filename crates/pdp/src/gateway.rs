@@ -12,7 +12,7 @@ use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::credential::Principal;
 use bailiwick_policy::decide::decide;
 use bailiwick_policy::decide::request::{Obligations, Reason, Request, Subject};
-use bailiwick_policy::ids::OrgCode;
+use bailiwick_policy::ids::{OrgCode, lower_store_case};
 use bailiwick_policy::object::Secret;
 use bailiwick_rpc::api::{At, CheckContext, CheckReply, CheckRequest};
 use bailiwick_rpc::auth_log;
@@ -388,6 +388,7 @@ impl Pdp {
         };
 
         let caller = self.identify_caller(authenticated, org, call, deadline).await;
+        let caller = caller.map(lower_store_case);
         if !self.is_open(org, call, ANONYMOUS) {
             return caller.map(Some);
         }

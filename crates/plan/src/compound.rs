@@ -64,7 +64,11 @@ impl Parts {
         Self { state: draft.state.clone(), changed: Vec::new() }
     }
 
-    pub(super) fn plan(&mut self, draft: &mut Draft<'_>, part: Submission<'_>) -> Result<(), Rejection> {
+    pub(super) fn plan(
+        &mut self,
+        draft: &mut Draft<'_>,
+        part: Submission<'_>,
+    ) -> Result<(), Rejection> {
         let before = draft.state;
 
         let mut plan = plan_with_origin(&self.state, part, draft.now(), Origin::Part)?;

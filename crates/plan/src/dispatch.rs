@@ -13,7 +13,8 @@ use super::staff::{
 };
 use super::workflow::{proposals, reviews, schedules, undo};
 use super::{
-    Origin, audit_retention, compound, erasure, matrix_cells, orgs, places, policy_files, removals, time,
+    Origin, audit_retention, compound, erasure, matrix_cells, orgs, places, policy_files, removals,
+    time,
 };
 
 pub(super) fn plan(

@@ -15,9 +15,9 @@ pub use decide::index;
 pub use model::{
     access, action_resource, action_table, audit_retention, codec, command, condition, credential,
     directory, effects, erasure, exclusion, follower, group_sets, ids, intent, issuer, labels,
-    matrix_cells, modules, moment, mutation, name, object, outcome, path, people, permission, place, platform,
-    proposal, provider_session, reach, reassignment, review, schedule, scopes, sign_in, state,
-    temporary_places, tree, trial, version,
+    matrix_cells, modules, moment, mutation, name, object, outcome, path, people, permission,
+    place, platform, proposal, provider_session, reach, reassignment, review, schedule, scopes,
+    sign_in, state, temporary_places, tree, trial, version,
 };
 pub use plan::execute;
 pub use report::{

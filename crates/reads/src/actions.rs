@@ -2,6 +2,7 @@
 
 use bailiwick_pdp::Error;
 use bailiwick_policy::decide::request::Subject;
+use bailiwick_policy::ids::lower_store_case;
 use bailiwick_policy::report::actions;
 use bailiwick_rpc::call::{ActionMatrixReply, ActionMatrixRequest, ActionsReply, ActionsRequest};
 
@@ -29,7 +30,8 @@ fn of_subject(snapshot: &Snapshot, request: ActionsRequest) -> Result<ActionsRep
     let subject = Subject::parse(&subject).map_err(Error::BadRequest)?;
 
     let state = &snapshot.access().state;
-    let place = request.place.as_deref();
+    let place = request.place.map(lower_store_case);
+    let place = place.as_deref();
     let is_visible = place.is_none_or(|place| snapshot.caller.viewer.knows_place(state, place));
     let Some(org) = state.orgs.get(&code).filter(|_| is_visible) else { return Ok(Vec::new()) };
 

@@ -9,7 +9,7 @@ use bailiwick_policy::state::State;
 use bailiwick_rpc::api::{GetReply, ListReply, WhoAmI};
 use bailiwick_rpc::call::{GetRequest, ListRequest, WhoAmIRequest};
 
-use crate::{Callers, Context, Cost, Read, Snapshot};
+use crate::{Callers, Context, Cost, Read, Snapshot, display_order};
 
 impl Read for WhoAmIRequest {
     fn callers(&self) -> Callers {
@@ -32,7 +32,7 @@ impl Read for ListRequest {
     }
 
     async fn serve(self, cx: Context) -> Result<ListReply, Error> {
-        let mut reply = cx.evaluate(self.at, self.query, list).await?;
+        let mut reply = cx.evaluate(self.at.clone(), self, list).await?;
         cx.add_certificate_expiries(&mut reply.window.items).await?;
         Ok(reply)
     }
@@ -90,8 +90,9 @@ fn whoami(cx: &Context, now: Tick) -> WhoAmI {
     }
 }
 
-fn list(snapshot: &Snapshot, query: ListQuery) -> Result<ListReply, Error> {
-    let window = window(snapshot.state(), &snapshot.viewer()?, &query)?;
+fn list(snapshot: &Snapshot, request: ListRequest) -> Result<ListReply, Error> {
+    let viewer = snapshot.viewer()?;
+    let window = display_order::window(&request, |query| window(snapshot.state(), &viewer, query))?;
     Ok(ListReply { window, revision: snapshot.revision(), staleness_ms: snapshot.staleness_ms() })
 }
 

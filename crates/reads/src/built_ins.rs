@@ -3,7 +3,7 @@
 use bailiwick_pdp::Error;
 use bailiwick_policy::ids::OrgCode;
 use bailiwick_policy::report::built_ins::UnusedBuiltIns;
-use bailiwick_policy::report::list::{ListQuery, list_without};
+use bailiwick_policy::report::list::list_without;
 use bailiwick_policy::report::matrix::{HeadingKind, Viewpoint};
 use bailiwick_rpc::api::{
     LintReply, ListReply, MatrixReply, MatrixRequest, OverviewReply, OverviewRequest,
@@ -11,7 +11,7 @@ use bailiwick_rpc::api::{
 use bailiwick_rpc::call::{InUse, LintRequest, ListRequest};
 
 use crate::matrix::Source;
-use crate::{Callers, Context, Cost, Read, Snapshot, advice};
+use crate::{Callers, Context, Cost, Read, Snapshot, advice, display_order};
 
 impl Read for InUse<ListRequest> {
     fn is_urgent(&self) -> bool {
@@ -19,7 +19,7 @@ impl Read for InUse<ListRequest> {
     }
 
     async fn serve(self, cx: Context) -> Result<ListReply, Error> {
-        cx.evaluate(self.0.at, self.0.query, list).await
+        cx.evaluate(self.0.at.clone(), self.0, list).await
     }
 }
 
@@ -62,9 +62,12 @@ impl Read for InUse<OverviewRequest> {
     }
 }
 
-fn list(snapshot: &Snapshot, query: ListQuery) -> Result<ListReply, Error> {
-    let unused = unused(snapshot, query.org.clone())?;
-    let window = list_without(snapshot.state(), &snapshot.viewer()?, &query, &unused);
+fn list(snapshot: &Snapshot, request: ListRequest) -> Result<ListReply, Error> {
+    let unused = unused(snapshot, request.query.org.clone())?;
+    let viewer = snapshot.viewer()?;
+    let window = display_order::window(&request, |query| {
+        Ok(list_without(snapshot.state(), &viewer, query, &unused))
+    })?;
 
     Ok(ListReply { window, revision: snapshot.revision(), staleness_ms: snapshot.staleness_ms() })
 }

@@ -131,11 +131,11 @@ fn decision_history(
     let viewer = snapshot.viewer()?;
 
     let target = parsed.target(state, || snapshot.now);
-    let selected = target.select(parsed.org, parsed.subject, |it| decide(&read.view.index, it));
+    let selected = target.select(parsed.org, parsed.subject(), |it| decide(&read.view.index, it));
 
     // The caller must be able to ask about the subject at both ends of the period.
     let may_check = |viewer: &Viewer, state: &State| {
-        viewer.may_check(state, org.as_str(), parsed.subject, selected.request.context.place)
+        viewer.may_check(state, org.as_str(), parsed.subject(), selected.request.context.place)
     };
     if !may_check(&past.viewer()?, past.state()) || !may_check(&viewer, state) {
         return Err(Error::NotFound(format!("`{}` not found", request.subject)));
@@ -182,7 +182,7 @@ fn past_decision(past: &Snapshot, parsed: &Parsed<'_>) -> Result<CheckReply, Err
     let decide = |request: &Request<'_>| decide(&past.read.view.index, request);
 
     let target = parsed.target(state, || past.now);
-    let selected = target.select(parsed.org, parsed.subject, decide);
+    let selected = target.select(parsed.org, parsed.subject(), decide);
     Ok(build_reply(&past.viewer()?, decide(&selected.request), &past.read, state, &selected))
 }
 
@@ -249,7 +249,7 @@ fn find_change(
     let outcome_in = |state: &State| -> Outcome {
         let decide = |request: &Request<'_>| evaluate::decide(state, request);
         let target = parsed.target(state, || snapshot.now);
-        let selected = target.select(parsed.org, parsed.subject, decide);
+        let selected = target.select(parsed.org, parsed.subject(), decide);
         let decision = decide(&selected.request);
         (selected.denial(decision), decision.verdict() == Verdict::Permit)
     };

@@ -49,7 +49,8 @@ fn count_hidden(snapshot: &Snapshot, request: HoldersRequest) -> Result<u64, Err
         return Ok(0);
     }
 
-    let query = RequestedAccess { org: org.as_str(), asked, context: request.context.read() };
+    let context = request.context.normalized();
+    let query = RequestedAccess { org: org.as_str(), asked, context: context.read() };
     Ok(query.hidden_users(&snapshot.read.view, &snapshot.viewer()?))
 }
 
@@ -64,7 +65,8 @@ fn page(snapshot: &Snapshot, request: HoldersRequest) -> Result<HoldersReply, Er
     let view = &snapshot.access();
     let viewer = snapshot.viewer()?;
     let org = snapshot.caller.resolve_org(request.org.clone())?;
-    let query = RequestedAccess { org: org.as_str(), asked, context: request.context.read() };
+    let context = request.context.normalized();
+    let query = RequestedAccess { org: org.as_str(), asked, context: context.read() };
     let after = cursor.map(|cursor| cursor.after.into());
     let page = PageOf { kind, after, rows: page_size(request.max) };
     let found = query.holders(view, &viewer, &page).map_err(Error::BadRequest)?;

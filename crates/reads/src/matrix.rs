@@ -12,6 +12,7 @@ use bailiwick_policy::report::matrix::{
     self, MatrixError, MatrixQuery, MatrixWindow, UserLayout, Viewpoint,
 };
 use bailiwick_rpc::api::{At, MatrixReply, MatrixRequest};
+use bailiwick_rpc::cluster_id::ClusterId;
 
 pub use self::layouts::LayoutCache;
 use crate::{Context, Read, Snapshot};
@@ -99,7 +100,13 @@ impl Source {
             window: self.window(query)?,
             revision: self.current.revision(),
             staleness_ms: self.current.staleness_ms(),
+            cluster: self.cluster(),
         })
+    }
+
+    /// The key of the cluster, which an exported file records.
+    pub fn cluster(&self) -> String {
+        ClusterId::of(self.current.state()).map(ClusterId::key).unwrap_or_default()
     }
 
     /// Extends a filter of users with the ID for each term that is an external ID or an address.

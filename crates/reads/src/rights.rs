@@ -2,6 +2,7 @@
 
 use bailiwick_pdp::Error;
 use bailiwick_policy::decide::request::Subject;
+use bailiwick_policy::ids::lower_store_case;
 use bailiwick_policy::name::abbreviate;
 use bailiwick_policy::report::rights::rights;
 use bailiwick_rpc::api::{RightsReply, RightsRequest};
@@ -22,7 +23,8 @@ fn reply(snapshot: &Snapshot, request: RightsRequest) -> Result<RightsReply, Err
     let caller = &snapshot.caller;
 
     let org = caller.resolve_org(request.org)?;
-    let subject = Subject::parse(&request.subject).map_err(Error::BadRequest)?;
+    let subject = lower_store_case(request.subject.clone());
+    let subject = Subject::parse(&subject).map_err(Error::BadRequest)?;
     let is_visible_now = caller.viewer.may_check(&caller.latest.state, org.as_str(), subject, None);
     match rights(&view.state, &view.index, &viewer, org.as_str(), subject) {
         Some(rights) if is_visible_now => {

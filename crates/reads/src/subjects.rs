@@ -3,7 +3,7 @@
 use bailiwick_pdp::Error;
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::decide::request::{Reason, Subject};
-use bailiwick_policy::ids::OrgCode;
+use bailiwick_policy::ids::{OrgCode, lower_store_case};
 use bailiwick_policy::report::what_can::{self, WhatCan};
 use bailiwick_policy::scopes;
 use bailiwick_policy::state::OrgState;
@@ -77,7 +77,7 @@ impl Pager {
 fn resolve_subject(viewer: &Viewer, requested: &str) -> Result<String, Error> {
     if !requested.is_empty() {
         Subject::parse(requested).map_err(Error::BadRequest)?;
-        return Ok(requested.to_owned());
+        return Ok(lower_store_case(requested.to_owned()));
     }
     viewer.principal.subject().ok_or_else(|| {
         Error::BadRequest(
@@ -134,14 +134,15 @@ fn what_can(snapshot: &Snapshot, request: WhatCanRequest) -> Result<WhatCanReply
     let view = &snapshot.read.view;
     let staleness_ms = snapshot.staleness_ms();
 
-    let place = request.context.place.as_deref();
+    let context = request.context.normalized();
+    let place = context.place.as_deref();
     let is_hidden =
         place.is_some_and(|place| !snapshot.caller.viewer.knows_place(&view.state, place));
     let parsed = Subject::parse(&subject).map_err(Error::BadRequest)?;
     let mut can = if is_hidden {
         WhatCan { closed: Some(Reason::OutOfScope), ..WhatCan::default() }
     } else {
-        what_can::what_can(&view.state, &view.index, org.as_str(), parsed, request.context.read())
+        what_can::what_can(&view.state, &view.index, org.as_str(), parsed, context.read())
     };
     if request.nodes {
         can = WhatCan { closed: can.closed, nodes: can.nodes, ..WhatCan::default() };

@@ -66,7 +66,8 @@ fn page(
         after: cursor.map(|cursor| cursor.after.into()),
         rows: if request.max == 0 { PAGE_ROWS } else { request.max.min(PAGE_ROWS) },
     };
-    let query = RequestedAccess { org: org.as_str(), asked, context: request.context.read() };
+    let context = request.context.normalized();
+    let query = RequestedAccess { org: org.as_str(), asked, context: context.read() };
     let mut search = PeriodSearch::new(&end.read.view, &query, &page).map_err(Error::BadRequest)?;
 
     let entries = AuditPage { from: end.revision(), order: Order::Down, max: WORK_MAX };

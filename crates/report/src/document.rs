@@ -26,6 +26,7 @@ pub use hours::HoursPart;
 pub use limits::LimitsPart;
 pub use parts::*;
 pub use rules::{RuleInFile, RulePart};
+pub use selection::{Granted, Selected, SelectedKind, SelectionError};
 pub use suspension::Suspension;
 pub use times::FileTime;
 
@@ -39,6 +40,7 @@ mod memberships;
 mod objects;
 mod parts;
 mod rules;
+mod selection;
 mod suspension;
 mod temporary_places;
 mod times;
@@ -113,6 +115,7 @@ impl Document {
             applications: parts(org.applications.values().filter(is_ordinary), |one| {
                 (one.id.clone(), application_part(org, one))
             }),
+            selection: BTreeMap::new(),
         }
     }
 

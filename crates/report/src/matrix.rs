@@ -17,6 +17,7 @@ mod context;
 mod fill;
 mod filter;
 mod grants;
+mod import;
 mod layout;
 mod sheet;
 mod user_layout;
@@ -30,9 +31,11 @@ use bailiwick_decide::authority::visibility::{Viewer, Visibility};
 use bailiwick_model::ids::{OrgCode, Revision, StoreCode};
 use bailiwick_model::limits::{MATRIX_FILTER_TERMS_MAX, MATRIX_TOGGLED_ROWS_MAX, TEXT_CHARS_MAX};
 use bailiwick_model::place::Place;
-use bailiwick_model::report::matrix::{query, window};
+use bailiwick_model::report::matrix::{comparison, file, query, window};
 use bailiwick_model::selector::{Selector, SelectorError};
 use bailiwick_model::state::State;
+pub use comparison::*;
+pub use file::*;
 pub use query::*;
 pub use window::*;
 
@@ -40,6 +43,7 @@ use crate::built_ins::UnusedBuiltIns;
 use crate::selector::select_stores;
 use axis::Grid;
 use context::MatrixContext;
+pub use import::{ComparisonError, FileComparison};
 use layout::Layout;
 pub use user_layout::UserLayout;
 

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 use bailiwick_decide::authority::visibility::Viewer;
 use bailiwick_decide::names;
-use bailiwick_model::ids::UserId;
+use bailiwick_model::ids::{UserId, lower_store_case};
 use bailiwick_model::limits::EXAMPLES_MAX;
 use bailiwick_model::name::fold;
 use bailiwick_model::place::Place;
@@ -44,7 +44,8 @@ impl<'a> Resolver<'a> {
             None => (kind.prefixes(), text),
         };
 
-        let mut found = Vec::from_iter(prefixes.iter().map(|prefix| format!("{prefix}:{name}")));
+        let ids = prefixes.iter().map(|prefix| lower_store_case(format!("{prefix}:{name}")));
+        let mut found = Vec::from_iter(ids);
         found.retain(|id| self.is_taken(id));
         if found.is_empty() {
             found = self.by_other_identifier(prefixes, name);

@@ -1,7 +1,7 @@
 //! Applies selectors. `matcher` resolves a selector's keys in an organisation and tests its stores.
 //! `users` has the keys by which users are filtered.
 
-mod matcher;
+pub(crate) mod matcher;
 mod users;
 
 pub use bailiwick_model::selector::{FIELD_KEYS, Selector, SelectorError};

@@ -36,6 +36,8 @@ macro_rules! with_calls {
                 "audit_entry": AuditEntryRequest => AuditEntry,
                 "audit_retention": RetentionRequest => RetentionReply,
                 "calls": CallsRequest => CallsReply,
+                "compare_matrix": CompareMatrixRequest
+                    => bailiwick_model::report::matrix::comparison::MatrixComparison,
                 "decision_history": DecisionHistoryRequest => DecisionHistoryReply,
                 "deferred_preview": DeferredPreviewRequest => DeferredPreviewReply,
                 "denials": DenialsRequest => DenialsReply,
@@ -76,6 +78,7 @@ macro_rules! with_calls {
                 "rules": RowsRequest<RuleFilter> => ObjectRowsReply,
                 "schedule_objects": ScheduleObjectsRequest => ScheduleObjectsReply,
                 "schedules": SchedulesRequest => SchedulesReply,
+                "selection": SelectionRequest => SelectionReply,
                 "skipped": SkippedRequest => SkippedReply,
                 "suggest": SuggestRequest => SuggestReply,
                 "suggest_from_usage": UsageSuggestRequest => UsageSuggestReply,

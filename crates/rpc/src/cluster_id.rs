@@ -26,6 +26,11 @@ impl ClusterId {
         Some(Self { created_at: cluster.meta.created_at, incarnation: cluster.incarnation })
     }
 
+    /// The identity as an opaque word, which an exported file records next to its revision.
+    pub fn key(self) -> String {
+        format!("{}-{}", self.created_at.0, self.incarnation)
+    }
+
     /// Whether the two are incarnations of one cluster.
     pub fn has_origin_of(self, other: Self) -> bool {
         self.created_at == other.created_at

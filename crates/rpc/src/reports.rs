@@ -6,7 +6,7 @@ use bailiwick_model::access::Grant;
 use bailiwick_model::command::Actor;
 use bailiwick_model::ids::{ObjectId, OrgCode, RequestId, Revision, Tick};
 use bailiwick_model::mutation::EntryKind;
-use bailiwick_model::name::fold;
+use bailiwick_model::name::search_form;
 use bailiwick_model::object::{Delta, Object};
 use bailiwick_model::outcome::AuditRow;
 use bailiwick_model::report::audit::who;
@@ -140,10 +140,10 @@ impl AuditEntry {
     }
 
     /// Whether the command, the actor, the reason or one of the changed objects contains a text,
-    /// which must be folded. An entry of a page has only some of its changes, so they are given
-    /// separately.
+    /// which must be in its form for searches. An entry of a page has only some of its changes, so
+    /// they are given separately.
     pub fn mentions(&self, changes: &[Delta], text: &str) -> bool {
-        let has = |field: &str| fold(field).contains(text);
+        let has = |field: &str| search_form(field).contains(text);
         has(&self.command)
             || has(&self.actor_label)
             || self.actor.as_deref().is_some_and(has)

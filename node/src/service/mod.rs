@@ -63,6 +63,7 @@ pub use change_stream::ChangeStream;
 pub use client_certificates::ClientCa;
 pub use files::{Batches, ExportFormat, Exported, FileError, Planned, UPLOAD_BYTES_MAX};
 pub use manage::{Applied, Entry, Resolution, Snapshot, Submission};
+pub use matrix::MatrixFormat;
 pub use peer_requests::{OPERATOR_TOPIC, OperatorRequest};
 pub use provision::{
     Condition, DirectorySession, DirectoryView, GroupEdit, LinkedGroup, LinkedUser, ProvisionError,

@@ -23,7 +23,7 @@ use tokio::sync::Semaphore;
 use super::testing::{Fixture, Key, QUOTAS};
 use super::*;
 
-const BROWSE: [&str; 40] = [
+const BROWSE: [&str; 41] = [
     "preview",
     "validate_rows",
     "inverse",
@@ -42,6 +42,7 @@ const BROWSE: [&str; 40] = [
     "lint",
     "who_can",
     "matrix",
+    "compare_matrix",
     "holders",
     "tenures",
     "summaries",
@@ -190,6 +191,10 @@ async fn call_all(
         ("lint", service.read(caller, LintRequest::new(org)).await.err()),
         ("who_can", service.read(caller, WhoCanRequest::default()).await.err()),
         ("matrix", service.read(caller, MatrixRequest::default()).await.err()),
+        (
+            "compare_matrix",
+            service.read(caller, bailiwick_rpc::api::CompareMatrixRequest::default()).await.err(),
+        ),
         ("holders", service.read(caller, HoldersRequest::default()).await.err()),
         (
             "tenures",

@@ -89,7 +89,8 @@ fn every_field_of_a_test_is_listed() {
 fn the_example_has_every_section() {
     let section = Page::read(PAGE).section("Example");
     let (_, example) = code_blocks(&section)[0];
-    for name in accepted_names::<PolicyFile>() {
+    // A file with `selection` cannot have most of the other sections.
+    for name in accepted_names::<PolicyFile>().iter().filter(|name| **name != "selection") {
         assert!(example.contains(&format!("\n{name}:\n")), "the example lacks `{name}`");
     }
 }

@@ -1,5 +1,5 @@
 //! Permission matrices on a cluster: every node gives the same answer, and a zone admin sees only
-//! their zone, also in the past.
+//! their zone, also in the past. A store's admin imports only what they could assign.
 
 use bailiwick_policy::command::Command;
 use bailiwick_policy::object::{CredentialKind, Secret};
@@ -87,4 +87,72 @@ async fn a_zone_admin_sees_their_zone_now_and_in_the_past() {
         let ran = admin(1, &line);
         assert!(ran.stderr.contains(error), "{ran}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_matrix_is_imported_by_a_stores_admin_and_as_a_proposal() {
+    let progress = Progress::begin();
+    progress.phase("establish: a user in each of two stores, and an admin of one");
+    let cluster = Cluster::start(settings()).await;
+    let caller = &cluster.node(1).caller;
+    seed::retailer(caller, ORG, 3).await;
+    let operator = cluster.cli(ORG);
+    for line in [
+        "store create quay --name Quay",
+        "store create mill --name Mill",
+        "permission-set create Desk --grant Campaign/Workflow=V",
+        "permission-set create Staffing --grant Administration/Users=VCEDA",
+        "user create nia --name Nia --type admin --place store:quay",
+        "user sets add nia Desk Staffing --place store:quay",
+        "user create kit --name Kit --place store:quay",
+        "user create sam --name Sam --place store:mill",
+    ] {
+        run(&operator, 0, line);
+    }
+    let token = Token::generate();
+    caller
+        .change(&Command::CreateCredential {
+            id: code("nia-1"),
+            label: code("nia-1"),
+            kind: CredentialKind::User { org: code(ORG), user: code("nia") },
+            secret: Secret::TokenHash(token.hash()),
+        })
+        .await;
+    cluster.equal().await;
+
+    let path = |name: &str| cluster.directory().join(name).display().to_string();
+    std::fs::write(path("nia.token"), token.reveal()).expect("a token file");
+    let program =
+        Cli::bare(env!("CARGO_BIN_EXE_bailiwick-tests-console").as_ref(), cluster.directory());
+    let connection = format!(
+        "--nodes {} --ca {} --token-file {}",
+        cluster.addresses().join(","),
+        cluster.ca().display(),
+        path("nia.token")
+    );
+    let admin = |code: i32, line: &str| run(&program, code, &format!("{connection} {line}"));
+    let desk = "export matrix users --rows =desk --columns =kit,=sam";
+    let holders = || run(&operator, 0, &format!("{desk} --at linearizable")).stdout;
+
+    progress.phase("the admin edits their export, and imports it twice");
+    let file = path("users.csv");
+    admin(0, &format!("{desk} {file}"));
+    let export = std::fs::read_to_string(&file).expect("the export");
+    std::fs::write(&file, export.replace(",desk,Desk,", ",desk,Desk,yes")).expect("written");
+    for is_changed in [true, false] {
+        assert_eq!(admin(0, &format!("import matrix {file} --json")).json()["changed"], is_changed);
+    }
+    let expected = "parent,id,name,Kit,Sam\n,desk,Desk,yes at store:quay,\n";
+    assert_eq!(holders(), expected);
+
+    progress.phase("a user of another store is unknown to the admin");
+    std::fs::write(&file, "Permission,Sam\nDesk,yes\n").expect("written");
+    let refused = admin(1, &format!("import matrix {file} --kind users"));
+    assert!(refused.stderr.contains("user `Sam` not found"), "{refused}");
+
+    progress.phase("a proposed import changes nothing yet");
+    run(&operator, 0, &format!("import matrix {file} --kind users --propose"));
+    assert_eq!(holders(), expected);
+    let proposals = run(&operator, 0, "proposal list --at linearizable");
+    assert!(proposals.stdout.to_lowercase().contains("desk"), "{proposals}");
 }

@@ -2,7 +2,7 @@
 //! Until a node has answered, and with nodes that don't know the question, everything is offered.
 
 use bailiwick_policy::authority::rights::AdminModule;
-use bailiwick_policy::ids::ObjectId;
+use bailiwick_policy::matrix_cells::BundleKind;
 use bailiwick_policy::object::UserType;
 use bailiwick_policy::place::Place;
 use bailiwick_policy::report::abilities::{Abilities, Ability, Assignable};
@@ -13,6 +13,7 @@ use super::effect::{Read, Response};
 use super::model::Model;
 use super::query::{Fresh, Query, QueryKey};
 use super::screen::View;
+use super::screens::grants;
 
 /// What a user who administers nothing can open. Their own rights take the place of Home.
 const STAFF_VIEWS: [View; 6] =
@@ -185,15 +186,12 @@ fn required_abilities(model: &Model, view: View, action: &str) -> &'static [Abil
         (View::ControlMatrix, _) => &[EditControl, AssignControls],
         (View::RoleMatrix, _) => &[EditRole, EditApplication],
         (View::Explain, _) => &[],
-        (View::Grants, _) => match &model.grants.open {
-            Some(ObjectId::Set(..)) => &[EditSet],
-            Some(ObjectId::Control(..)) => &[EditControl, CreateControl],
-            Some(ObjectId::Role(..)) => &[EditRole, CreateRole],
-            _ => &[EditAccessGroup, CreateAccessGroup],
+        (View::Grants, _) => match grants::kind(model) {
+            BundleKind::Group => &[EditAccessGroup, CreateAccessGroup],
+            BundleKind::Set => &[EditSet],
+            BundleKind::Control => &[EditControl, CreateControl],
+            BundleKind::Role => &[EditRole, CreateRole],
         },
-        (View::Endpoints, action) if !matches!(action, "new" | "edit" | "remove") => {
-            &[EditAccessGroup, CreateAccessGroup]
-        }
         _ => record_action_ability(view, action),
     }
 }

@@ -37,6 +37,8 @@ pub fn restrict(model: &Model, key: QueryKey, read: Read) -> Read {
         // A node applies the filters of a matrix to all objects.
         (QueryKey::Data(_, 0), Read::Matrix(_) | Read::Lint(_)) => are_hidden(model),
         (QueryKey::Rows(view, 0), _) => are_hidden(model) && model.filter_text(view).is_empty(),
+        // The catalogue has so many roles that they would fill the palette.
+        (QueryKey::Palette(_), Read::List(query, _)) => query.list == List::Roles,
         (QueryKey::Branch(_), Read::List(query, _)) => {
             are_hidden(model) && matches!(query.list, List::Groups { .. })
         }

@@ -9,8 +9,8 @@ use super::built_ins;
 use super::effect::{Read, Response};
 use super::model::{Model, Tone};
 use super::query::{Fresh, Query, QueryKey, cancelled};
-use super::screens::answers;
-use super::screens::records;
+use super::screen::{View, go};
+use super::screens::{answers, copy, records};
 use super::stage::schedule::Timing;
 use super::stage::{Baseline, Phase, Staged, StagedId, pipeline};
 use super::widgets::dialog::Form;
@@ -71,7 +71,7 @@ pub fn ask(
 fn is_long_running(subcommand: &Subcommand) -> bool {
     matches!(
         subcommand,
-        Subcommand::Import(ImportVerb::File(_))
+        Subcommand::Import(ImportVerb::File(_) | ImportVerb::Matrix(_))
             | Subcommand::Export(_)
             | Subcommand::Cluster(ClusterVerb::Backup(_))
             | Subcommand::Audit(AuditVerb::Export { .. } | AuditVerb::Verify)
@@ -101,7 +101,8 @@ pub fn ask_as(
     let org = about.as_ref().map_or_else(|| model.org.clone(), |id| id.org().cloned());
     let request = Request { org, ..request(model, command) };
     let last_key = model.last_key;
-    model.asked.insert(key, Asked { request, title: None, about, form, retimes: None, last_key });
+    let title = copy::title(&request.command);
+    model.asked.insert(key, Asked { request, title, about, form, retimes: None, last_key });
 }
 
 /// Builds the command of a staged change again, so that its durations count from the new due time.
@@ -136,6 +137,9 @@ pub fn on_answer(model: &mut Model, key: QueryKey, result: Result<Response, Call
     match result {
         Ok(Response::Answer(Answer::Change(change))) => match asked.retimes {
             Some((id, timing)) => restage(model, id, timing, &change),
+            None if copy::title(&asked.request.command).is_some() => {
+                stage_copy(model, asked, change, is_busy);
+            }
             None => stage(model, asked, change),
         },
         Ok(Response::Answer(Answer::Tried(lines, exit, tried))) => {
@@ -149,8 +153,15 @@ pub fn on_answer(model: &mut Model, key: QueryKey, result: Result<Response, Call
         Ok(Response::Answer(Answer::Lines(lines, exit))) => {
             show_output(model, key, asked.request.command, lines, exit, is_busy)
         }
+        Ok(Response::Answer(Answer::Copy(prepared))) => {
+            copy::on_prepared(model, *prepared, asked.request.command.words, is_busy);
+        }
         Ok(_) => {}
-        Err(error) => show_error(model, key, asked, &error, is_busy),
+        Err(error) => {
+            // An earlier change may depend on the one that could not be undone.
+            model.undo_queue.clear();
+            show_error(model, key, asked, &error, is_busy);
+        }
     }
 }
 
@@ -177,7 +188,8 @@ fn show_output(
 
 /// Shows the error of a command: in place of its output, in its form, or as a message.
 fn show_error(model: &mut Model, key: QueryKey, asked: Asked, error: &CallError, is_busy: bool) {
-    if key == answers::ANSWER {
+    // A line has no room for the reasons why a copy would differ.
+    if key == answers::ANSWER || copy::title(&asked.request.command).is_some() {
         let lines = vec![error.to_string()];
         answers::show(model, asked.request.command.into(), (Tone::Bad, lines), is_busy);
         return;
@@ -252,6 +264,20 @@ fn stage(model: &mut Model, asked: Asked, change: Change) {
         if !warnings.is_empty() {
             model.notify(Tone::Warn, warnings.join("; "));
         }
+    }
+}
+
+/// Stages a copy with its warnings, and opens its preview.
+fn stage_copy(model: &mut Model, asked: Asked, mut change: Change, is_busy: bool) {
+    let warnings = std::mem::take(&mut change.warnings);
+    let commands = change.commands.clone();
+    stage(model, asked, change);
+
+    for staged in model.stage.edits.iter_mut().filter(|it| commands.contains(&it.command)) {
+        staged.warnings.clone_from(&warnings);
+    }
+    if !commands.is_empty() && !is_busy {
+        go(model, View::Pending);
     }
 }
 

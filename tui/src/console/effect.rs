@@ -31,10 +31,13 @@ use crossterm::event::Event;
 
 use super::lookup::Lookup;
 use super::query::Ticket;
+use super::screens::matrices::import::MatrixSource;
 use super::screens::rights::FullRights;
-use crate::api::{CallError, Health, SubmitOutcome};
+use crate::api::{CallError, Connection, Health, SavedProfile, SubmitOutcome};
 use crate::cli::answer::{Answer, Invitation, Request};
+use crate::cli::args::Common;
 use crate::cli::exit::Exit;
+use crate::cli::import::matrix::Step;
 use crate::sentence::Names;
 
 /// Effects in the order in which the runtime performs them.
@@ -76,6 +79,8 @@ pub enum Read {
 
     Lint(Option<OrgCode>),
     Matrix(MatrixRequest),
+    /// The differences between a matrix in a file on this machine and the policy.
+    MatrixFile(Box<MatrixSource>),
     Holders(HoldersRequest),
     /// The tenures of a period, page by page, up to about this number.
     Tenures(HoldersRequest, Range<Tick>, usize),
@@ -107,6 +112,10 @@ pub enum Read {
     Abilities(AbilitiesRequest),
     TimeZones(TimeZonesRequest),
     Overview(OverviewRequest),
+    /// The profiles in the user's configuration file.
+    Profiles,
+    /// A working connection to the cluster that these flags select.
+    Connect(Box<Common>),
     /// The entries of a directory on this machine; the current one if the path is empty.
     Directory(String),
     /// The result of a subcommand, or the change that it asks for.
@@ -149,6 +158,7 @@ pub enum Response {
     NoSuggestion(String),
     GroupUsage(GroupUsage),
     Matrix(Box<MatrixReply>),
+    MatrixFile(Box<Step>),
     /// A page of holders, and the number of hidden users if it is the first page.
     Holders(Box<HoldersReply>, u64),
     Tenures(TenuresReply),
@@ -171,6 +181,8 @@ pub enum Response {
     Abilities(Box<AbilitiesReply>),
     TimeZones(TimeZonesReply),
     Overview(Box<OverviewReply>),
+    Profiles(Vec<SavedProfile>),
+    Connected(Box<Connection>),
     /// Sorted file names. The name of a directory ends with a slash.
     Directory(Vec<String>),
     Answer(Answer),

@@ -130,7 +130,11 @@ pub fn from_column(model: &Model, cells: &[&str]) -> String {
 
 /// `None` for the IDs of tills, which no column of a store has.
 fn store_column(cells: &[&str]) -> Option<&'static str> {
-    if cells.iter().all(|cell| cell.parse::<StoreCode>().is_ok()) {
+    // A word such as `Dover` is a valid code too, but more likely a name.
+    let is_word = |cell: &str| {
+        cell.starts_with(char::is_uppercase) && cell.chars().skip(1).all(char::is_lowercase)
+    };
+    if cells.iter().all(|cell| cell.parse::<StoreCode>().is_ok() && !is_word(cell)) {
         return Some("store");
     }
     cells.iter().any(|cell| cell.contains(' ') || !cell.contains('/')).then_some("name")

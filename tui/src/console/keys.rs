@@ -12,10 +12,11 @@ use super::mouse::toggle_mouse;
 use super::navigation::{back, can_sort, edge, is_waiting, nearest_tab, next_tab, sort_next, step};
 use super::query::QueryKey;
 use super::screen::{View, go, open_tab, travel};
-use super::screens::records::{has_record, keys_of};
+use super::screens::records::{has_one_record, keys_of};
 use super::screens::{answers, audit, explain, grants, rights, who_can};
 use super::stage::pipeline::preview_again;
 use super::widgets::dialog::{Overlay, ask_to_quit};
+use super::widgets::palette::{self, Purpose};
 
 /// The names of keys that are not characters.
 const NAMED: [&str; 15] = [
@@ -130,7 +131,7 @@ impl Binding {
         help: &'static str,
         run: Run,
     ) -> Self {
-        Self::change(name, keys, label, help, run).when(has_record)
+        Self::change(name, keys, label, help, run).when(has_one_record)
     }
 
     /// Creates a binding that makes something new, which needs no row.
@@ -259,10 +260,8 @@ pub static EVERYWHERE: &[Binding] = &[
         "palette",
         ": ctrl-p /",
         "Search",
-        "Search for a screen, an action or an object",
-        |model, _| {
-            model.overlay = Some(Overlay::Palette { input: Default::default(), cursor: 0 });
-        },
+        "Search for a screen, an action, an object, an organisation or a profile",
+        |model, _| palette::open(model, Purpose::Search),
     ),
     Binding::new("help", "?", "Help", "Show this help", |model, _| {
         model.overlay = Some(Overlay::Help { scroll: 0 })
@@ -326,9 +325,7 @@ pub static EVERYWHERE: &[Binding] = &[
         "z",
         "",
         "Undo this session's last change, with a preview",
-        |model, _| {
-            audit::undo(model, model.last_commit.clone());
-        },
+        |model, _| audit::undo_last(model),
     )
     .when(|model| {
         model.last_commit.as_ref().map(|_| ()).ok_or("no change to undo; press 7 for the audit log")
@@ -415,6 +412,7 @@ pub static EVERYWHERE: &[Binding] = &[
         |_, effects| effects.push(Effect::Suspend),
     )
     .rowless(),
+    super::switch::BINDING,
     super::sign_in::BINDING,
     Binding::new(
         "quit",

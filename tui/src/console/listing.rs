@@ -2,14 +2,14 @@
 //! rows.
 //!
 //! Invariants: the cursor is on a row unless there are none; the loaded rows are contiguous, and in
-//! the order of their keys unless the whole list is loaded; of a longer one, no more than
+//! the node's order unless the whole list is loaded; of a longer one, no more than
 //! `LOADED_ROWS_MAX` are loaded, or a page if that is more.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
-use bailiwick_policy::name::fold;
+use bailiwick_policy::name::search_form;
 use bailiwick_policy::report::list::{Anchor, Item, List, ListQuery, Window};
 
 /// Rows asked for at once.
@@ -314,7 +314,7 @@ impl Listing {
     /// Where the cursor goes when the list is read from its start: to the row whose key matches the
     /// filter text best. If the filter was cleared, the cursor stays on its row.
     fn initial_cursor(&self, old_row: Option<&Item>) -> usize {
-        let text = fold(match self.query.list.as_selection() {
+        let text = search_form(match self.query.list.as_selection() {
             Some((List::Users, selector)) => selector,
             _ => &self.query.text,
         });
@@ -328,7 +328,7 @@ impl Listing {
 
         // `false` sorts first: an exact match beats a prefix, which beats a substring.
         let rank = |row: &Item| {
-            let key = fold(&row.key());
+            let key = search_form(&row.key());
             (key != text, !key.starts_with(&text), !key.contains(&text))
         };
         self.rows.iter().enumerate().min_by_key(|(_, row)| rank(row)).map_or(0, |(index, _)| index)

@@ -32,6 +32,7 @@ mod sign_in;
 mod signed_out;
 mod stage;
 mod start;
+mod switch;
 mod terminal;
 mod text_input;
 mod theme;

@@ -20,11 +20,12 @@ use super::screen::View;
 use super::screens::*;
 use super::sign_in::SignInState;
 use super::stage::{Confirming, Secret, Stage, StagedId};
+use super::switch::Connections;
 use super::text_input::TextInput;
 use super::theme::Theme;
 use super::tour;
 use super::widgets::dialog::{Form, Overlay};
-use crate::api::Health;
+use crate::api::{Health, Target};
 
 /// Milliseconds of waiting after which the header marks what is shown as stale.
 pub const WAIT_MARK_MS: u64 = 100;
@@ -84,9 +85,9 @@ pub struct Model {
     pub wall_ms: u64,
     pub theme: Theme,
     pub keymap: Keymap,
-    pub environment: String,
-    /// The flags of the command line that lead to the same cluster.
-    pub flags: Vec<String>,
+    /// The cluster that the console is connected to.
+    pub target: Target,
+    pub connections: Connections,
     pub read_only: bool,
     /// The org that the console shows; none until the caller's own org is known.
     pub org: Option<OrgCode>,
@@ -130,6 +131,10 @@ pub struct Model {
     pub confirming: Option<Confirming>,
     /// The last change made from this console, which can be undone, and its title.
     pub last_commit: Option<(Revision, String)>,
+    /// The changes that were confirmed together with the last one, the oldest first.
+    pub earlier_commits: Vec<(Revision, String)>,
+    /// The changes whose undo is still to be staged, the last one first.
+    pub undo_queue: Vec<(Revision, String)>,
     pub cluster: cluster::Cluster,
     /// The pane of a screen of records that has the focus: 0 is its list, the others are its tabs.
     pub panes: BTreeMap<View, u8>,
@@ -138,7 +143,6 @@ pub struct Model {
     pub open_tab: records::OpenTab,
     pub till_stores: tills::TillStores,
     pub marks: BTreeMap<View, marks::Marks>,
-    pub grants: grants::Grants,
     pub matrices: matrices::Matrices,
     /// The position in the matrix of zones.
     pub zone_groups: super::widgets::grid::Viewport,
@@ -176,46 +180,45 @@ pub struct Model {
 
 impl Model {
     /// Creates the state of a console that has read nothing yet.
-    pub fn new(
-        org: Option<OrgCode>,
-        environment: &str,
-        read_only: bool,
-        theme: Theme,
-        keymap: Keymap,
-    ) -> Self {
-        let environment = environment.to_owned();
+    pub fn new(target: Target, theme: Theme, keymap: Keymap) -> Self {
         Self {
             size: (80, 24),
             theme,
             keymap,
-            environment,
-            read_only,
-            org,
+            read_only: target.read_only,
+            org: target.org.clone(),
+            target,
             history: vec![View::Home],
             ..Self::default()
         }
     }
 
-    /// Switches to another org, as if the console had been started for it.
-    pub fn enter(&mut self, org: OrgCode) {
+    /// Starts again for another target, and keeps nothing that came from a cluster.
+    pub fn restart(&mut self, target: Target) {
         let mut old = std::mem::take(self);
         old.requests.forget_all();
 
-        let new = Self::new(Some(org), &old.environment, old.read_only, old.theme, old.keymap);
         *self = Self {
             size: old.size,
             now_ms: old.now_ms,
             wall_ms: old.wall_ms,
-            flags: old.flags,
-            health: old.health,
-            revision: old.revision,
-            receipt: old.receipt,
+            connections: old.connections,
             requests: old.requests,
-            who: old.who,
-            cluster: old.cluster,
             mouse_released: old.mouse_released,
-            ..new
+            ..Self::new(target, old.theme, old.keymap)
         };
+    }
+
+    /// Switches to another org, and keeps only what is known about the cluster.
+    pub fn enter(&mut self, org: OrgCode) {
+        let health = std::mem::take(&mut self.health);
+        let revision = self.revision;
+        let receipt = self.receipt.take();
+        let who = self.who.take();
+        let cluster = std::mem::take(&mut self.cluster);
+
+        self.restart(Target { org: Some(org), ..self.target.clone() });
+        *self = Self { health, revision, receipt, who, cluster, ..std::mem::take(self) };
     }
 
     /// The state that reads ask for: never one older than the last change made from this console.

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use bailiwick_admin::parse::parse_object;
 use bailiwick_policy::ids::ObjectId;
+use bailiwick_policy::name::search_form;
 
 use super::effect::{Read, Response};
 use super::model::Model;
@@ -117,7 +118,7 @@ fn describe(model: &Model, reference: &str, id: &ObjectId) -> String {
     let (kind, key) = reference.split_once(':').unwrap_or_default();
     let Some(name) = name_of(model, id) else { return format!("{} {key}", kind.replace('-', " ")) };
 
-    let letters = |text: &str| text.to_lowercase().replace(|c: char| !c.is_alphanumeric(), "");
+    let letters = |text: &str| search_form(text).replace(|c: char| !c.is_alphanumeric(), "");
     let name = if letters(name) == letters(key) { name.clone() } else { format!("{name} ({key})") };
     prefix_place_kind(id, name)
 }

@@ -9,7 +9,6 @@ use super::listing::Listing;
 use super::model::{Model, WAIT_CANCEL_MS};
 use super::query::{self, QueryKey};
 use super::screen::{Focus, Section, View, go, open_tab, travel};
-use super::screens::matrices;
 use super::screens::records::listed_in;
 use super::update::on_response;
 use super::widgets::canvas::Canvas;
@@ -207,15 +206,14 @@ pub fn awaited_query(model: &Model) -> Option<QueryKey> {
         return None;
     }
 
-    let staged_cells = if model.view == View::Pending { matrices::awaited(model) } else { None };
-    staged_cells.or_else(|| (model.view.screen().awaits)(model))
+    (model.view.screen().awaits)(model)
 }
 
 /// Whether the overlay, the rows or the list with the focus are still loading, so that keys typed
 /// ahead must wait.
 pub fn is_focus_loading(model: &Model) -> bool {
-    if let Some(Overlay::Palette { input, cursor }) = &model.overlay {
-        return palette::is_expected(model, input.value().trim(), *cursor);
+    if let Some(Overlay::Palette(open)) = &model.overlay {
+        return palette::is_expected(model, open);
     }
     if let Some(Overlay::Form(open)) = &model.overlay {
         return form::is_loading(model, open);

@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 
 use bailiwick_policy::ids::{ObjectId, Revision};
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
+use bailiwick_policy::name::sort_key;
 use bailiwick_policy::report::list::{Anchor, Item, List, ListQuery};
 use bailiwick_rpc::api::{ApiError, WatchRequest};
 
@@ -17,11 +18,11 @@ use super::listing::{Listing, PAGE_ROWS};
 use super::model::Model;
 use super::screen::View;
 use super::screens::home::CHANGES_MAX;
-use super::screens::{matrices, records};
+use super::screens::records;
 use super::stage::{schedule, together};
-use super::widgets::table::{Cell, first_shown, natural};
+use super::widgets::table::{Cell, first_shown};
 use super::widgets::{dialog, picker};
-use super::{abilities, built_ins, command_line, lookup, names};
+use super::{abilities, built_ins, command_line, lookup, names, switch};
 use crate::api::CallError;
 
 /// Milliseconds by which a read is debounced while the user types or moves the cursor.
@@ -70,6 +71,9 @@ pub enum QueryKey {
     /// What a command line changes or prints.
     Words,
     Picker,
+    Profiles,
+    /// The connection that the console is switching to.
+    Switch,
     /// The suggestions of a form, and the IDs that it looks up.
     Suggest(u8),
     /// Access groups and stores by name, for the palette.
@@ -330,6 +334,9 @@ fn retry_interval_ms(error: &CallError, fresh: Fresh) -> Option<u64> {
 
 /// Sends the queries whose answers are shown but missing or out of date.
 pub fn sync(model: &mut Model, effects: &mut Effects) {
+    if let Some(query) = switch::query(model) {
+        send_if_due(model, query, effects);
+    }
     if model.sign_in.is_required {
         return;
     }
@@ -366,7 +373,7 @@ fn shown_keys(model: &Model, queries: &[Query]) -> Vec<QueryKey> {
         .iter()
         .map(|query| query.key)
         .chain(model.view.age_query())
-        .chain([QueryKey::WhoAmI])
+        .chain([QueryKey::WhoAmI, QueryKey::Switch])
         .chain(command_keys)
         .collect()
 }
@@ -398,7 +405,6 @@ fn common_queries(model: &Model) -> Vec<Query> {
     queries.extend(together::query(model));
     queries.extend(abilities::queries(model));
     queries.extend(command_line::queries(model));
-    queries.extend(matrices::draft_queries(model));
     queries
 }
 
@@ -560,7 +566,7 @@ fn select_new_record(model: &mut Model, key: QueryKey, revision: Revision) {
 /// Sorts all rows of a list by one of its columns, with numbers in natural order.
 pub fn sort(model: &Model, key: QueryKey, (column, backwards): (usize, bool), rows: &mut [Item]) {
     rows.sort_by_cached_key(|item| {
-        (cell_at(model, key, column, item).order(), natural(&item.key()))
+        (cell_at(model, key, column, item).order(), sort_key(&item.key()))
     });
     if backwards {
         rows.reverse();

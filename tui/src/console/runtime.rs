@@ -25,17 +25,20 @@ use ratatui::{CompletedFrame, Terminal};
 use tokio::runtime::Handle;
 use tokio::signal::unix::SignalKind;
 use tokio::sync::mpsc::{self, UnboundedReceiver, UnboundedSender};
+use tokio::sync::watch;
 use tokio::task::{JoinHandle, JoinSet, spawn_blocking};
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
 use super::effect::{Effect, Effects, Msg, Read, Response};
 use super::model::{Model, Tone, WAIT_CANCEL_MS};
 use super::query::{QueryKey, Ticket};
+use super::screens::matrices::import::MatrixSource;
 use super::screens::{rights, view};
+use super::switch;
 use super::terminal::SUSPEND;
 use super::update::update;
 use super::widgets::canvas::width;
-use crate::api::{Api, CallError};
+use crate::api::{Api, CallError, Health};
 use crate::built_ins::BuiltIns;
 use crate::cli::answer::{Request, answer, run_confirmed};
 use crate::cli::deferred;
@@ -74,6 +77,7 @@ struct Runtime<'a, B: Backend, H> {
     terminal: &'a mut Terminal<B>,
     model: &'a mut Model,
     api: Arc<dyn Api>,
+    health: watch::Receiver<Health>,
     host: &'a mut H,
     /// Each query has one read at a time, and there are few writes, so few answers wait here.
     answers: UnboundedSender<Msg>,
@@ -95,10 +99,10 @@ pub async fn run<B: Backend, H: Host>(
     futures::pin_mut!(events, signals);
     let mut signals = signals.fuse();
     let (answers, mut inbox) = mpsc::unbounded_channel();
-    let mut health = api.health();
     let mut runtime = Runtime {
         terminal,
         model,
+        health: api.health(),
         api,
         host,
         answers,
@@ -113,7 +117,7 @@ pub async fn run<B: Backend, H: Host>(
     let mut drawn_at = Instant::now();
     let mut is_drawn = false;
     runtime.update_clock()?;
-    runtime.model.health = health.borrow_and_update().clone();
+    runtime.model.health = runtime.health.borrow_and_update().clone();
 
     while !runtime.model.quit {
         // A frame that was skipped is drawn as soon as the frame interval allows.
@@ -134,7 +138,9 @@ pub async fn run<B: Backend, H: Host>(
                 event.map(Msg::Input)
             }
             Some(msg) = inbox.recv() => Some(msg),
-            Ok(()) = health.changed() => Some(Msg::Health(health.borrow_and_update().clone())),
+            Ok(()) = runtime.health.changed() => {
+                Some(Msg::Health(runtime.health.borrow_and_update().clone()))
+            }
             () = sleep_until(wake_at) => None,
         };
 
@@ -189,7 +195,20 @@ impl<B: Backend, H: Host> Runtime<'_, B, H> {
         }
 
         let effects = update(self.model, msg);
+        self.follow_switch();
         self.perform(effects)
+    }
+
+    /// Sends all further requests over the model's connection.
+    fn follow_switch(&mut self) {
+        if let Some(connection) = &self.model.connections.current
+            && !Arc::ptr_eq(&connection.api, &self.api)
+        {
+            self.reads.drain().for_each(|(_, task)| task.abort());
+            self.api = connection.api.clone();
+            self.health = self.api.health();
+            self.health.mark_changed();
+        }
     }
 
     fn reap_finished_writes(&mut self) {
@@ -231,7 +250,7 @@ impl<B: Backend, H: Host> Runtime<'_, B, H> {
         let task = tokio::spawn(send_result(self.answers.clone(), async move {
             sleep(Duration::from_millis(delay_ms)).await;
             let result = match read {
-                Read::Answer(command) => answer_on_own_thread(api, command).await,
+                Read::Answer(_) | Read::MatrixFile(_) => read_on_own_thread(api, read).await,
                 read => request(&*api, read).await,
             };
             Msg::Reply { ticket, result }
@@ -347,10 +366,16 @@ async fn send_result(answers: UnboundedSender<Msg>, task: impl Future<Output = M
     let _ignored = answers.send(task.await);
 }
 
-/// Answers a command line on a blocking thread, because its output can't move between threads.
-async fn answer_on_own_thread(api: Arc<dyn Api>, command: Request) -> Result<Response, CallError> {
-    let joined = spawn_blocking(move || Handle::current().block_on(answer(&*api, &command))).await;
-    joined.unwrap_or_else(|error| Err(CallError::Refused(error.to_string()))).map(Response::Answer)
+/// Performs a read on a blocking thread. The output of a command line can't move between threads,
+/// and parsing a file would freeze the console.
+async fn read_on_own_thread(api: Arc<dyn Api>, read: Read) -> Result<Response, CallError> {
+    let joined = spawn_blocking(move || match read {
+        Read::Answer(command) => {
+            Handle::current().block_on(answer(&*api, &command)).map(Response::Answer)
+        }
+        read => Handle::current().block_on(request(&*api, read)),
+    });
+    joined.await.unwrap_or_else(|error| Err(CallError::Refused(error.to_string())))
 }
 
 /// The screen as text: one line for each row, without trailing blanks.
@@ -379,7 +404,10 @@ pub async fn request(api: &dyn Api, read: Read) -> Result<Response, CallError> {
     match read {
         Read::WhoAmI => api.call(WhoAmIRequest::new()).await.map(Response::WhoAmI),
         Read::List(query, at) => {
-            built_ins.call(api, ListRequest::new(query, at)).await.map(Response::List)
+            // A short page is a lookup, which nobody scrolls through.
+            let mut request = ListRequest::new(query, at);
+            request.is_for_display = request.query.limit >= super::listing::PAGE_ROWS;
+            built_ins.call(api, request).await.map(Response::List)
         }
         Read::ListAll(query, at, rows_max) => list_all(api, &query, Some(rows_max), &at, built_ins)
             .await
@@ -432,6 +460,11 @@ pub async fn request(api: &dyn Api, read: Read) -> Result<Response, CallError> {
         Read::Matrix(request) => {
             built_ins.call(api, request).await.map(Box::new).map(Response::Matrix)
         }
+        Read::MatrixFile(source) => {
+            let MatrixSource { org, file, layout, choices } = *source;
+            let step = crate::cli::import::matrix::compare(api, org, &file, &layout, &choices);
+            Box::pin(step).await.map(Box::new).map(Response::MatrixFile)
+        }
         Read::Holders(request) => {
             let reply = api.call(request.clone()).await?;
             let hidden = crate::cli::count_hidden(api, request, &reply).await?;
@@ -479,6 +512,10 @@ pub async fn request(api: &dyn Api, read: Read) -> Result<Response, CallError> {
             built_ins.call(api, request).await.map(Box::new).map(Response::Overview)
         }
         Read::Lint(org) => built_ins.call(api, LintRequest::new(org)).await.map(Response::Lint),
+        Read::Profiles => api.profiles().map(Response::Profiles),
+        Read::Connect(common) => {
+            switch::connect(api, &common).await.map(Box::new).map(Response::Connected)
+        }
         Read::Directory(path) => Ok(Response::Directory(list_directory(&path))),
         // Command lines are answered on a thread of their own.
         Read::Answer(_) | Read::InUse(_) => {

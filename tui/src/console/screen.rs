@@ -101,12 +101,12 @@ views! {
         ]
     "5" "Matrix":
         GroupMatrix => matrices::GROUPS,
-        LimitMatrix => limits::SCREEN,
         SetMatrix => matrices::SETS,
         UserMatrix => matrices::USERS,
         ControlMatrix => matrices::CONTROLS,
         RoleMatrix => matrices::ROLES,
         ZoneMatrix => zone_groups::SCREEN,
+        LimitMatrix => limits::SCREEN,
         []
     "6" "Checks":
         Denies => denies::SCREEN,
@@ -135,6 +135,8 @@ views! {
         Rights => rights::SCREEN,
         Review => reviews::rights::SCREEN,
         Import => import::SCREEN,
+        MatrixImport => matrices::import::SCREEN,
+        StagedCells => matrices::staged::SCREEN,
         Suggest => suggest::SCREEN,
 }
 

@@ -1,5 +1,5 @@
-//! Signing in with an invitation code. A console has one credential, so it exits when the form is
-//! submitted, and its caller signs in and opens a new console.
+//! Signing in with an invitation code. The console exits when the form is submitted,
+//! and its caller signs in and opens a new console.
 
 use bailiwick_rpc::token::Token;
 use ratatui::layout::Rect;
@@ -7,6 +7,7 @@ use ratatui::layout::Rect;
 use super::effect::Effects;
 use super::keys::Binding;
 use super::model::Model;
+use super::switch;
 use super::widgets::canvas::Canvas;
 use super::widgets::dialog::Form;
 use super::widgets::form::field::FormField;
@@ -30,7 +31,7 @@ pub struct SignInState {
 
 pub const BINDING: Binding = Binding::new(
     "sign-in",
-    "ctrl-o",
+    "",
     "",
     "Sign in with an invitation code, as yourself or another user",
     |model, _| open(model),
@@ -39,15 +40,7 @@ pub const BINDING: Binding = Binding::new(
 .when(can_sign_in);
 
 fn can_sign_in(model: &Model) -> Result<(), &'static str> {
-    if model.read_only {
-        Err("read-only")
-    } else if !model.stage.edits.is_empty() {
-        Err("apply or discard the pending changes first")
-    } else if model.jobs.is_running {
-        Err("an import or a cluster operation is in progress")
-    } else {
-        Ok(())
-    }
+    if model.read_only { Err("read-only") } else { switch::can_leave(model) }
 }
 
 pub fn open(model: &mut Model) {
@@ -74,13 +67,13 @@ fn submit(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String>
         return Err("New profile is required".to_owned());
     }
 
-    model.sign_in.submitted = Some(SignIn { code, profile });
+    model.sign_in.submitted = Some(SignIn { common: model.target.common.clone(), code, profile });
     model.quit = true;
     Ok(())
 }
 
 /// Draws the placeholder for every screen of a console without a credential.
 pub fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
-    let advice = format!("Press {} to sign in.", model.keymap.key(None, BINDING.name));
+    let advice = format!("Press {} to sign in.", model.keymap.key(None, switch::BINDING.name));
     canvas.centered(area, "You are not signed in", model.theme.warn, &advice);
 }

@@ -50,7 +50,7 @@ pub fn draw(model: &Model, cause: &CallError, canvas: &mut Canvas<'_>, area: Rec
         "Ask an owner to restore your access, or press {} to sign in with an invitation code. If \
          you use single sign-on, run `bailiwick login --sso` for this profile in another \
          terminal: the console then continues, with your pending changes.",
-        model.keymap.key(None, super::sign_in::BINDING.name)
+        model.keymap.key(None, super::switch::BINDING.name)
     );
 
     let inner = canvas.titled(area, "Signed out", "", true);

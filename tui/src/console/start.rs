@@ -37,13 +37,12 @@ const HANGUP_GRACE: Duration = Duration::from_secs(1);
 
 /// Runs the console until the user quits, or submits a sign-in, which is then returned.
 pub async fn start(api: impl Api, opening: Opening) -> Result<Option<SignIn>, CliError> {
-    let Opening { org, environment, flags, read_only, tour, needs_sign_in, failed_sign_in } =
-        opening;
+    let Opening { target, tour, needs_sign_in, failed_sign_in } = opening;
 
     let (theme, background, keymap) = read_configuration(&home::environment)?;
     let theme = Theme::new(theme, background.unwrap_or_else(|| detect_background(theme)));
-    let mut model = Model::new(org, &environment, read_only, theme, keymap);
-    model.flags = flags;
+    let mut model = Model::new(target, theme, keymap);
+    model.connections.saved = api.profiles()?;
     model.tour = tour.then_some(0);
 
     model.sign_in.is_required = needs_sign_in;

@@ -58,7 +58,7 @@ const STEPS: &[Step] = &[
         is_done: |model| model.view == View::Users && records::pane(model) > 1,
     },
     Step {
-        text: "Press 5, then tab for the limits: how much each user group may refund, and where.",
+        text: "Press 5, then shift-tab for the limits: how much each user group may refund, and where.",
         is_done: |model| model.view == View::LimitMatrix,
     },
     Step {
@@ -107,7 +107,7 @@ mod tests {
             "p d",
             "x",
             "3 enter tab",
-            "5 tab",
+            "5 backtab",
             "?",
         ];
         for (at, keys) in steps.into_iter().enumerate() {

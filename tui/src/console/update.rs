@@ -16,12 +16,12 @@ use super::navigation::{awaited_query, focused_list, is_focus_loading, is_late};
 use super::query::{Load, QueryKey, Ticket, is_paged, keep_reply, on_list, sync};
 use super::screen::Focus;
 use super::screens::home::{is_operator, on_watch};
-use super::screens::{answers, cluster, import, matrices, rights};
+use super::screens::{answers, audit, cluster, import, matrices, rights};
 use super::stage::pipeline;
 use super::text_input::LINE_CHARS_MAX;
 use super::widgets::dialog::{self, Overlay};
 use super::widgets::table::first_shown;
-use super::{abilities, command_line, filter, lookup, mouse, signed_out, tour};
+use super::{abilities, command_line, filter, lookup, mouse, signed_out, switch, tour};
 use crate::api::{CallError, Health};
 
 /// Maximum number of keys and pastes that wait for a list.
@@ -116,6 +116,7 @@ fn is_receipt_refused(read: &Read, error: &CallError) -> bool {
 fn settle(model: &mut Model, effects: &mut Effects) {
     matrices::restage(model);
     pipeline::settle(model, effects);
+    audit::continue_undo(model);
 
     if abilities::is_staff(model) && !abilities::may_open(model, model.view) {
         rights::show_own(model);
@@ -186,10 +187,9 @@ pub fn on_response(
         (QueryKey::Org, Ok(Response::List(reply))) => {
             on_org(model, reply.window.items.into_iter().next())
         }
-        (QueryKey::Org, Err(error)) if is_org_missing(model, &error) => {
-            // Staff need no access to the org. Other users get advice in place of the screen.
-            model.no_org = !abilities::is_staff(model);
-        }
+        (QueryKey::Org, Err(error)) if is_org_missing(model, &error) => on_missing_org(model),
+        (QueryKey::Profiles, Ok(Response::Profiles(saved))) => model.connections.saved = saved,
+        (QueryKey::Switch, result) => switch::on_connected(model, result),
         (QueryKey::Status, Ok(Response::Status(status))) => cluster::on_status(model, status),
         (QueryKey::Watch, Ok(Response::Watch(reply))) => on_watch(model, read, reply),
         (_, result) => route_to_requester(model, key, read, result),
@@ -252,6 +252,17 @@ fn is_org_missing(model: &Model, error: &CallError) -> bool {
     error.code() == ApiError::NOT_FOUND || is_hidden
 }
 
+fn on_missing_org(model: &mut Model) {
+    // Staff need no access to the org. Other users get advice in place of the screen.
+    model.no_org = !abilities::is_staff(model);
+
+    // `--dev` assumes the demo. Without it, the first org is shown as soon as there is one.
+    let common = &model.target.common;
+    if common.dev && common.org.is_none() && model.org_record.is_none() {
+        model.org = None;
+    }
+}
+
 fn on_org(model: &mut Model, item: Option<Item>) {
     model.no_org = item.is_none();
     if let Some(Item::Org { org, stores, tills }) = item {
@@ -273,6 +284,7 @@ fn on_event(model: &mut Model, event: &Event, effects: &mut Effects) {
             model.typeahead.push(event.clone())
         }
         Event::Paste(text) => on_paste(model, text),
+        Event::Mouse(_) if switch::is_in_progress(model) => {}
         Event::Mouse(event) => mouse::on_mouse(model, event, effects),
         Event::Key(_) | Event::FocusGained | Event::FocusLost => {}
     }
@@ -292,6 +304,13 @@ fn on_key(model: &mut Model, key: &KeyEvent, effects: &mut Effects) {
     let binding = model.keymap.binding(model.view, &name_of(key));
     if let Some(binding) = binding.filter(|binding| is_always_active(binding, key)) {
         binding.perform(model, effects);
+        return;
+    }
+
+    if switch::is_in_progress(model) {
+        if key.code == KeyCode::Esc {
+            switch::abandon(model, Tone::Plain, "cancelled");
+        }
         return;
     }
 
@@ -364,7 +383,7 @@ fn moves_between_rows(key: &KeyEvent) -> bool {
 /// was meant for.
 fn must_buffer(model: &Model, key: &KeyEvent, binding: Option<&Binding>) -> bool {
     let needs_row = match &model.overlay {
-        Some(Overlay::Picker(_) | Overlay::Palette { .. }) => {
+        Some(Overlay::Picker(_) | Overlay::Palette(_)) => {
             key.code == KeyCode::Enter || moves_between_rows(key)
         }
         Some(Overlay::Form(_)) => key.code == KeyCode::Enter,

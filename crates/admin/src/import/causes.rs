@@ -6,7 +6,7 @@ use itertools::Itertools;
 
 use super::RowError;
 
-/// The errors that have the same column and message.
+/// The errors that have the same column and message, apart from their positions in a workbook.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Cause<'a> {
     pub first: &'a RowError,
@@ -23,7 +23,7 @@ pub fn of(errors: &[RowError]) -> Vec<Cause<'_>> {
     let mut counts: HashMap<(&str, &str), usize> = HashMap::new();
 
     for error in errors {
-        let position = *positions.entry((&error.column, &error.message)).or_insert(causes.len());
+        let position = *positions.entry((&error.column, error.cause())).or_insert(causes.len());
         if let Some(cause) = causes.get_mut(position) {
             cause.lines.push(error.line);
             continue;

@@ -7,6 +7,7 @@ pub mod degrees;
 pub(crate) mod hours;
 mod labels;
 mod locales;
+mod methods;
 mod names;
 mod near_misses;
 pub(super) mod notes;
@@ -14,6 +15,7 @@ pub mod openapi;
 mod openings;
 pub(super) mod parse;
 pub(super) mod parsed;
+mod places;
 pub(super) mod rows;
 pub mod standard_sets;
 pub(super) mod users;
@@ -78,6 +80,12 @@ pub async fn read(
     layout.labels.check(kind)?;
 
     let mut file = parse::parse(kind, bytes, layout);
+    // Without the cluster, the errors that the file shows by itself are still worth reporting.
+    if let Err(error) = places::resolve(reader, org, &mut file).await
+        && file.errors.is_empty()
+    {
+        return Err(error.into());
+    }
     batch::sort_parents_first(&mut file.rows, &mut file.lines);
 
     // Compare the rows with the state. Each step ignores the kinds of file that it is not for.

@@ -50,16 +50,29 @@ pub struct RowError {
     pub code: RowErrorCode,
     /// What is wrong, and how to fix it.
     pub message: String,
+    /// The length of the message without the sheet and the cell, if it names them.
+    cause_bytes: Option<usize>,
 }
 
 impl RowError {
-    pub(super) fn new(
+    pub(crate) fn new(
         line: u64,
         column: impl Into<String>,
         code: RowErrorCode,
         message: impl Into<String>,
     ) -> Self {
-        Self { line, column: column.into(), code, message: message.into() }
+        Self { line, column: column.into(), code, message: message.into(), cause_bytes: None }
+    }
+
+    /// Ends the message with the error's position in a workbook.
+    pub(super) fn locate(&mut self, position: &str) {
+        self.cause_bytes.get_or_insert(self.message.len());
+        self.message.push_str(&format!(" ({position})"));
+    }
+
+    /// The message without its position, which errors with the same cause share.
+    pub(super) fn cause(&self) -> &str {
+        self.cause_bytes.and_then(|end| self.message.get(..end)).unwrap_or(&self.message)
     }
 }
 
@@ -94,6 +107,8 @@ pub enum RowErrorCode {
     IdConflict,
     /// A store is marked as inheriting, but the row names a group other than the default.
     NotDefaultGroup,
+    /// A name in a matrix fits no object that can be edited, or several.
+    UnknownName,
     /// The file is not a valid OpenAPI document, or is too large or complex.
     InvalidOpenApi,
     /// The policy rejects the row with this code.
@@ -120,6 +135,7 @@ impl RowErrorCode {
             Self::ConflictingRows => "conflicting_rows",
             Self::IdConflict => "id_conflict",
             Self::NotDefaultGroup => "not_default_group",
+            Self::UnknownName => "unknown_name",
             Self::InvalidOpenApi => "invalid_openapi",
             Self::Rejected(code) => code,
         }

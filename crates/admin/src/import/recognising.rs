@@ -8,6 +8,7 @@ pub(super) mod header;
 pub(super) mod idle_options;
 pub(super) mod kind;
 pub(super) mod layout;
+pub(super) mod matrix_headers;
 pub(super) mod providers;
 pub(super) mod search;
 pub(super) mod syntax;

@@ -31,7 +31,7 @@ fn import(backend: &TestBackend, kind: ImportKind, text: &str) -> Vec<String> {
 
 #[test]
 fn ag_40_errors_of_the_file_and_of_the_state_are_reported_together_with_codes() {
-    let text = "code,name,zone\na,A,nowhere\nB,B,\nc,,\nd,D\ne,10-Dec,\nf,F,\nf,G,\n";
+    let text = "code,name,zone\na,A,nowhere\nb b,B,\nc,,\nd,D\ne,10-Dec,\nf,F,\nf,G,\n";
     assert_eq!(
         import(&TestBackend::new(), ImportKind::Stores, text),
         [

@@ -3,7 +3,7 @@
 use bailiwick_policy::ids::{OrgCode, Revision, Tick};
 use bailiwick_policy::moment::moment;
 use bailiwick_policy::object::{Control, UserType};
-use bailiwick_policy::report::document::Document;
+use bailiwick_policy::report::document::{Document, Selected};
 use bailiwick_policy::scopes;
 use bailiwick_policy::state::{OrgState, State};
 use bailiwick_rpc::api::WhoAmI;
@@ -36,7 +36,7 @@ impl<'a> From<&'a WhoAmI> for Caller<'a> {
     }
 }
 
-/// A policy that the caller may export. Only [`export`] creates one.
+/// A policy, or a selection from it, that the caller may export.
 pub struct PolicyExport<'a> {
     document: Document,
     state: &'a State,
@@ -69,6 +69,18 @@ pub fn export<'a>(
     Ok(PolicyExport { document, state, org, has_people: true })
 }
 
+/// Exports some objects with what they depend on. The caller must see the whole organisation, since
+/// a hidden endpoint or limit may be what keeps an object from granting more.
+pub fn export_selection<'a>(
+    state: &'a State,
+    code: &OrgCode,
+    selected: &[Selected],
+) -> Result<PolicyExport<'a>, PolicyFileError> {
+    let org = find_org(state, code)?;
+    let document = Document::from_selection(state, org, selected)?;
+    Ok(PolicyExport { document, state, org, has_people: false })
+}
+
 impl PolicyExport<'_> {
     /// Omits the section `users`, so that applying the file leaves all users as they are.
     #[must_use]
@@ -81,10 +93,10 @@ impl PolicyExport<'_> {
     pub fn to_json(&self) -> Result<Value, PolicyFileError> {
         let mut value = serde_json::to_value(&self.document)
             .map_err(|error| PolicyFileError::Serialize(error.to_string()))?;
-        if !self.has_people
-            && let Some(sections) = value.as_object_mut()
-        {
-            sections.retain(|name, _| name != "users");
+        if let Some(sections) = value.as_object_mut() {
+            sections.retain(|name, section| {
+                !self.omits(name, section.as_object().is_some_and(|it| it.is_empty()))
+            });
         }
         Ok(value)
     }
@@ -102,7 +114,10 @@ impl PolicyExport<'_> {
         let mut outline = Outline::default();
         for line in plain.lines() {
             let entry = outline.read(line);
-            if !self.has_people && entry.as_ref().is_some_and(|(path, _)| path == &["users"]) {
+            if let Some((path, value)) = &entry
+                && let [section] = path.as_slice()
+                && self.omits(section, *value == "{}")
+            {
                 continue;
             }
 
@@ -113,6 +128,12 @@ impl PolicyExport<'_> {
             text.push('\n');
         }
         Ok(text + FOOTER + "\n")
+    }
+
+    /// An empty section says that the organisation has no such objects, which a selection does not.
+    fn omits(&self, section: &str, is_empty: bool) -> bool {
+        (section == "users" && !self.has_people)
+            || (is_empty && !self.document.selection.is_empty())
     }
 
     fn comment(&self, path: &[&str], value: &str) -> Option<String> {

@@ -89,6 +89,9 @@ fn is_within(node: &Node<'_>, keys: &[String]) -> bool {
     let is_endpoint = node.key_at(0) == Some("endpoints");
     keys.iter().enumerate().all(|(position, key)| match node.key_at(position) {
         Some(own) if is_endpoint && position == 1 => endpoint_id(own).as_ref() == Some(key),
+        Some(own) if position == 1 && node.key_at(0) == Some("stores") => {
+            own.eq_ignore_ascii_case(key)
+        }
         own => own == Some(key.as_str()),
     })
 }

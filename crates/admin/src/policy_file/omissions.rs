@@ -49,7 +49,12 @@ fn prunable_parts(object: &Object) -> BTreeSet<String> {
 }
 
 /// Warns of the grants that a comparison with a file does not cover.
-pub fn uncompared(source: &Source, state: &State, org: &OrgCode, prune: bool) -> Vec<String> {
+pub(super) fn uncompared(
+    source: &Source,
+    state: &State,
+    org: &OrgCode,
+    prune: bool,
+) -> Vec<String> {
     let Some(org) = state.orgs.get(org) else { return Vec::new() };
 
     let temporary = org.users.keys().filter(|id| !org.temporary_places(id).is_empty());

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 
 use bailiwick_policy::name::abbreviate;
+use bailiwick_policy::place::Place;
 use bailiwick_policy::report::document::PolicyFile;
 
 use super::{FOOTER, HEADER, KIND, PolicyFileError};
@@ -49,17 +50,25 @@ pub fn load(bytes: &[u8], budget: Budget) -> Result<Source, PolicyFileError> {
         return Err(PolicyFileError::Truncated);
     }
     let mut placeholders = BTreeMap::new();
+    let mut has_store_in_capitals = false;
     let note_placeholders = |node: &Node<'_>| {
+        has_store_in_capitals |= store_key(node).is_some_and(|it| it.contains(char::is_uppercase));
         if matches!(node.value, Value::Scalar { has_tag: true, .. }) {
             return;
         }
-        for found in node.key().into_iter().chain(node.text()).filter_map(yaml::find_placeholder) {
+        let names_endpoints = matches!(node.key_at(0), Some("endpoints" | "access-groups"));
+        let find =
+            if names_endpoints { placeholder_beside_parameters } else { yaml::find_placeholder };
+        for found in node.key().into_iter().chain(node.text()).filter_map(find) {
             placeholders.entry(found.to_owned()).or_insert(node.line);
         }
     };
     let mut file = PolicyFile::default();
     for document in yaml::parse_all::<PolicyFile>(&text, budget, KIND, note_placeholders)? {
         merge(&mut file, document).map_err(|path| repeated(&text, &path))?;
+    }
+    if has_store_in_capitals {
+        check_store_keys(&text)?;
     }
     let exported_from: Vec<_> =
         (1..).zip(text.lines()).filter_map(|(line, it)| Some((line, exported_org(it)?))).collect();
@@ -68,6 +77,55 @@ pub fn load(bytes: &[u8], budget: Budget) -> Result<Source, PolicyFileError> {
         placeholders.clear();
     }
     Ok(Source { text, file, exported_from, placeholders })
+}
+
+/// Finds a placeholder in a text that may be an endpoint. In a path, `{{id}}` is a parameter, as
+/// Postman writes it, and as imports and commands accept it.
+fn placeholder_beside_parameters(text: &str) -> Option<&str> {
+    let is_endpoint = text.split_once(" /").is_some_and(|(method, _)| !method.contains(' '));
+    let is_parameter = |found: &str| {
+        let name = found.strip_prefix("{{").and_then(|rest| rest.strip_suffix("}}"));
+        name.is_some_and(|name| name.chars().all(|c| c.is_alphanumeric() || "_-".contains(c)))
+    };
+
+    let mut rest = text;
+    loop {
+        let found = yaml::find_placeholder(rest)?;
+        if !is_endpoint || !is_parameter(found) {
+            return Some(found);
+        }
+        (_, rest) = rest.split_once(found)?;
+    }
+}
+
+/// The key of an entry that is about one store.
+fn store_key<'a>(node: &'a Node<'_>) -> Option<&'a str> {
+    match (node.key_at(0)?, node.path.len()) {
+        ("stores", 2) => node.key(),
+        ("hours", 2) | ("limits", 3) => {
+            node.key().filter(|key| matches!(key.parse(), Ok(Place::Store(_))))
+        }
+        _other => None,
+    }
+}
+
+/// Refuses a store that is listed in two spellings, of which only the last would count.
+fn check_store_keys(text: &str) -> Result<(), YamlError> {
+    let mut first_spellings = BTreeMap::new();
+    let mut message = None;
+    yaml::search(text, |node| {
+        let Some(key) = store_key(node) else { return };
+        let rule = node.key_at(1).filter(|_| node.path.len() > 2).map(str::to_owned);
+        let entry = first_spellings.entry((rule, key.to_ascii_lowercase()));
+        let (first, line) = entry.or_insert_with(|| (key.to_owned(), node.line));
+        if first != key {
+            message.get_or_insert(format!(
+                "`{first}` on line {line} and `{key}` on line {} are one store: keep only one",
+                node.line
+            ));
+        }
+    });
+    message.map_or(Ok(()), |message| Err(YamlError::Invalid { location: None, message }))
 }
 
 /// Whether the text has an export's header without a footer after it. Editors and templating tools
@@ -120,7 +178,8 @@ fn merge(file: &mut PolicyFile, document: PolicyFile) -> Result<(), String> {
         roles,
         stores,
         users,
-        applications
+        applications,
+        selection
     );
     match (file.org.take(), org) {
         (Some(Some(_)), Some(Some(_))) => return Err("org".to_owned()),

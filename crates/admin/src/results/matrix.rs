@@ -1,6 +1,6 @@
 //! A whole permission matrix, assembled from its windows.
 
-mod csv;
+mod file;
 mod value;
 
 use std::collections::BTreeMap;
@@ -15,6 +15,7 @@ use bailiwick_policy::suggest::GroupUsage;
 use schemars::JsonSchema;
 use serde::Serialize;
 
+pub use self::file::{REPORT_MARK, SPREADSHEET_COLUMNS, WorkbookError};
 pub use self::value::{Cell, CellSource, Uncalled, Value};
 use super::calls::CoverageReport;
 
@@ -32,6 +33,9 @@ pub struct Matrix {
     pub place: Option<Place>,
     pub columns: Vec<Label>,
     pub rows: Vec<Row>,
+    /// The name of the last record of its files; see [`Self::record_origin`].
+    #[serde(skip)]
+    origin: Option<String>,
 }
 
 /// A row of a matrix.
@@ -210,6 +214,7 @@ impl MatrixReader {
             place: self.query.place,
             columns: self.columns.into_values().collect(),
             rows: self.rows.into_values().collect(),
+            origin: None,
         }
     }
 }

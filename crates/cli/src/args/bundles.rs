@@ -55,6 +55,12 @@ pub enum SetVerb {
         #[arg(long = "grant", value_name = "GRANT", value_parser = parse_module_grant)]
         grants: Vec<ModuleGrant>,
     },
+    /// Copy a custom permission set and what it depends on to another organisation or cluster
+    #[command(after_help = "\
+Examples:
+  bailiwick --dev permission-set copy 'Returns desk' --to-org outlet --dry-run
+  bailiwick --profile staging permission-set copy 'Returns desk' --to-profile production")]
+    Copy(super::CopyArgs),
     /// Give the holders of a permission set another one instead, in one change
     #[command(
         after_help = "Example:\n  bailiwick --dev permission-set transfer 'Membercare Explore' 'Returns desk' --dry-run"
@@ -141,6 +147,12 @@ pub enum RoleVerb {
         #[command(flatten)]
         rights: RightsEdit,
     },
+    /// Copy a custom role to another organisation or cluster
+    #[command(after_help = "\
+Examples:
+  bailiwick --dev role copy exporter --to-org outlet --dry-run
+  bailiwick --profile staging role copy exporter --to-profile production")]
+    Copy(super::CopyArgs),
     /// Give the holders of a role another one instead, in one change
     #[command(after_help = "Example:\n  bailiwick --dev role transfer exporter auditor --dry-run")]
     Transfer(Transfer),

@@ -81,7 +81,7 @@ pub enum EndpointVerb {
         after_help = "Examples:\n  bailiwick --dev endpoint create GET '/v2/gift-cards/{id}' --resource 'Gift cards'\n  bailiwick --dev endpoint create GET /v2/health --open\n  bailiwick --dev endpoint create GET '/warranty/{tenant}/claims' --scopes 'warranty.warranty_read,warranty.warranty_manage'"
     )]
     Create {
-        /// HTTP method
+        /// HTTP method; declare an unusual one, as in `custom:BREW`
         method: String,
         /// Path template
         path: String,
@@ -215,6 +215,12 @@ pub enum GroupVerb {
         #[arg(long, value_name = "CELL", value_parser = parse_cell)]
         widen: Vec<MatrixCell>,
     },
+    /// Copy a custom access group and its endpoints to another organisation or cluster
+    #[command(after_help = "\
+Examples:
+  bailiwick --dev access-group copy Kiosk --to-org outlet --dry-run
+  bailiwick --profile staging access-group copy Kiosk --to-profile production")]
+    Copy(super::CopyArgs),
     /// Deactivate a custom access group that no store or application uses
     #[command(
         after_help = "Example:\n  bailiwick --dev access-group suspend Kiosk --reason 'season is over'"

@@ -123,7 +123,8 @@ pub struct Apply {
     /// left unchanged. A script confirms the removals with --yes or --expect
     #[arg(long)]
     pub prune: bool,
-    /// Remove endpoints even if a broader endpoint would then permit their calls
+    /// Remove endpoints even if a broader endpoint would then permit their calls; apply a file from
+    /// `export org --only` even if it then grants other access than at its source
     #[arg(long)]
     pub force: bool,
     /// Accept the export of another organisation; this one keeps its name and its owners
@@ -135,6 +136,30 @@ pub struct Apply {
     pub allow_interim_access: bool,
     /// Apply only if the change and its impact still match this `digest` from
     /// `policy apply --json --dry-run`
+    #[arg(long, value_name = "DIGEST")]
+    pub expect: Option<String>,
+    /// The selection that `copy` applies. `file` then only describes it.
+    #[arg(skip)]
+    pub copied: Option<String>,
+}
+
+/// Arguments of `copy`.
+#[derive(Args, Clone, PartialEq, Eq, Debug, Default)]
+#[command(group = clap::ArgGroup::new("destination").required(true).multiple(true))]
+pub struct CopyArgs {
+    /// ID or name of the original; one of the same name at the destination is replaced
+    pub name: String,
+    /// Organisation to copy to [default: that of --to-profile]
+    #[arg(long, value_name = "ORG", group = "destination")]
+    pub to_org: Option<String>,
+    /// Saved profile with the cluster and the credential of the destination [default: the same as
+    /// for the original]
+    #[arg(long, value_name = "NAME", group = "destination")]
+    pub to_profile: Option<String>,
+    /// Copy even if the destination's definitions make the copy grant other access than the original
+    #[arg(long)]
+    pub force: bool,
+    /// Copy only if the change and its impact still match this `digest` from `--json --dry-run`
     #[arg(long, value_name = "DIGEST")]
     pub expect: Option<String>,
 }

@@ -88,6 +88,16 @@ impl Common {
         }
     }
 
+    /// The flags that select a profile instead. Only `--deadline` and `--read-only` still apply.
+    pub fn for_profile(&self, name: &str) -> Self {
+        Self {
+            profile: Some(name.to_owned()),
+            deadline: self.deadline,
+            read_only: self.read_only,
+            ..Self::default()
+        }
+    }
+
     /// The flags that select the same cluster and organisation again, each followed by a space.
     pub fn target_flags(&self) -> String {
         let org = self.org.iter().flat_map(|org| ["--org".to_owned(), org.clone()]);

@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 
 use bailiwick_admin::import::openapi::{parse_path, parse_prefix};
 use bailiwick_admin::import::{
-    DateOrder, HiddenRows, ImportKind, LabelOptions, Layout, Provider, SyncOptions, UserOptions,
-    openapi,
+    DateOrder, HiddenRows, ImportKind, LabelOptions, Layout, PlaceOptions, Provider, SyncOptions,
+    UserOptions, openapi,
 };
 use bailiwick_admin::locale::TimeZoneAlias;
 use bailiwick_policy::ids::RequestId;
@@ -14,6 +14,7 @@ use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{ArgMatches, Args, Command, FromArgMatches, Subcommand, ValueEnum};
 use encoding_rs::Encoding;
 
+use super::{MatrixExport, MatrixImport};
 use crate::parse::{
     ColumnDefault, ColumnMapping, parse_default, parse_delimiter, parse_encoding, parse_map,
 };
@@ -138,6 +139,32 @@ impl From<&LabelFlags> for LabelOptions {
     }
 }
 
+/// What an import of places makes up.
+#[derive(Args, Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct PlaceFlags {
+    /// Stores, zones and concepts: make each missing code from the name, as in `old-town`
+    #[arg(long, conflicts_with = "resume")]
+    pub code_from_name: bool,
+    /// Stores: create the zones that do not exist yet
+    #[arg(long, conflicts_with = "resume")]
+    pub create_zones: bool,
+    /// Stores: create the concepts that do not exist yet
+    #[arg(long, conflicts_with = "resume")]
+    pub create_concepts: bool,
+}
+
+impl From<PlaceFlags> for PlaceOptions {
+    fn from(PlaceFlags { code_from_name, create_zones, create_concepts }: PlaceFlags) -> Self {
+        Self { code_from_name, create_zones, create_concepts }
+    }
+}
+
+impl From<PlaceOptions> for PlaceFlags {
+    fn from(PlaceOptions { code_from_name, create_zones, create_concepts }: PlaceOptions) -> Self {
+        Self { code_from_name, create_zones, create_concepts }
+    }
+}
+
 fn provider_parser() -> impl TypedValueParser<Value = Provider> {
     PossibleValuesParser::new(Provider::ALL.map(Provider::name)).try_map(|name| {
         Provider::ALL.into_iter().find(|it| it.name() == name).ok_or("unknown provider")
@@ -219,12 +246,14 @@ fn kind_parser() -> impl TypedValueParser<Value = ImportKind> {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ImportVerb {
     File(Box<Import>),
+    Matrix(Box<MatrixImport>),
     Jobs(Jobs),
 }
 
 impl Args for ImportVerb {
     fn augment_args(command: Command) -> Command {
         Import::augment_args(command)
+            .subcommand(MatrixImport::augment_args(Command::new("matrix")))
             .subcommand(Jobs::augment_args(Command::new("jobs")))
             .args_conflicts_with_subcommands(true)
     }
@@ -236,8 +265,9 @@ impl Args for ImportVerb {
 
 impl FromArgMatches for ImportVerb {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
-        Ok(match matches.subcommand_matches("jobs") {
-            Some(jobs) => Self::Jobs(Jobs::from_arg_matches(jobs)?),
+        Ok(match matches.subcommand() {
+            Some(("matrix", args)) => Self::Matrix(Box::new(MatrixImport::from_arg_matches(args)?)),
+            Some((_, jobs)) => Self::Jobs(Jobs::from_arg_matches(jobs)?),
             None => Self::File(Box::new(Import::from_arg_matches(matches)?)),
         })
     }
@@ -276,6 +306,9 @@ pub struct Import {
     /// The options for stores.
     #[command(flatten)]
     pub labels: LabelFlags,
+    /// The options for stores, zones and concepts.
+    #[command(flatten)]
+    pub places: PlaceFlags,
     /// Stores: read opening hours from a column for each day, such as Monday or `Mon hours`
     #[arg(long, conflicts_with = "resume")]
     pub daily_hours: bool,
@@ -340,7 +373,9 @@ Example:
     },
     /// Export the organisation's policy as a YAML file for `policy apply` (owners, auditors and
     /// platform operators only)
-    #[command(after_help = "Example:\n  bailiwick --dev export org acme.yaml")]
+    #[command(
+        after_help = "Examples:\n  bailiwick --dev export org acme.yaml\n  bailiwick --dev export org kiosk.yaml --only access-group:Kiosk"
+    )]
     Org {
         /// Output file [default: standard output]
         file: Option<PathBuf>,
@@ -348,6 +383,10 @@ Example:
         /// assignments as they are
         #[arg(long)]
         without_people: bool,
+        /// Export only this object and what it depends on, for another organisation; KIND is
+        /// access-group, permission-set, access-control, role or rule (repeatable)
+        #[arg(long, value_name = "KIND:NAME")]
+        only: Vec<bailiwick_policy::document::Selected>,
     },
     /// Export users with their groups, places, statuses and external IDs, in the format of
     /// `import users`
@@ -363,6 +402,15 @@ Example:
         #[command(flatten)]
         to: Destination,
     },
+    /// Export a permission matrix as a workbook or as CSV, in the format of `import matrix`
+    #[command(after_help = "\
+A workbook of access groups has the sheets Data and Config. The last row of a file records the \
+revision, so that an import keeps the changes that others have made since.
+
+Examples:
+  bailiwick --dev export matrix access-groups groups.xlsx
+  bailiwick --dev export matrix permission-sets --granted-only sets.csv")]
+    Matrix(MatrixExport),
     /// Export zones
     #[command(after_help = "Example:\n  bailiwick --dev export zones zones.csv")]
     Zones {
@@ -401,6 +449,7 @@ impl Export {
     pub fn file(&self) -> Option<&Path> {
         match self {
             Self::Org { file, .. } => file.as_deref(),
+            Self::Matrix(args) => args.file.as_deref(),
             Self::Stores { to, .. }
             | Self::Users { to, .. }
             | Self::Zones { to }

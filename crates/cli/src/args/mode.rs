@@ -43,6 +43,7 @@ impl Mode {
 fn is_dry_run(subcommand: &Subcommand) -> bool {
     match subcommand {
         Subcommand::Import(ImportVerb::File(args)) => args.dry_run,
+        Subcommand::Import(ImportVerb::Matrix(args)) => args.dry_run,
         Subcommand::Cluster(ClusterVerb::Replace(args)) => args.sure.dry_run,
         Subcommand::Cluster(
             ClusterVerb::Add { sure, .. }

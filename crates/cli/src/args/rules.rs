@@ -58,6 +58,12 @@ Examples:
         /// Rule ID
         id: RuleId,
     },
+    /// Copy a rule with its local limits to another organisation or cluster
+    #[command(after_help = "\
+Examples:
+  bailiwick --dev rule copy desk-refund --to-org outlet --dry-run
+  bailiwick --profile staging rule copy desk-refund --to-profile production")]
+    Copy(super::CopyArgs),
     /// Remove a rule with its local limits
     #[command(after_help = "Example:\n  bailiwick --dev rule remove desk-refund --dry-run")]
     Remove {

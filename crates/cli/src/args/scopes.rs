@@ -208,6 +208,12 @@ pub enum ControlVerb {
         #[command(flatten)]
         scopes: ScopesEdit,
     },
+    /// Copy a custom access control and what it depends on to another organisation or cluster
+    #[command(after_help = "\
+Examples:
+  bailiwick --dev access-control copy 'Warranty desk' --to-org outlet --dry-run
+  bailiwick --profile staging access-control copy 'Warranty desk' --to-profile production")]
+    Copy(super::CopyArgs),
     /// Remove an access control
     #[command(
         after_help = "Example:\n  bailiwick --dev access-control remove 'Warranty desk' --force --dry-run"

@@ -4,6 +4,7 @@ use bailiwick_admin::results::item::DefaultGroup;
 use bailiwick_admin::results::zone_groups::{ZoneGroupCount, ZoneGroupReport};
 use bailiwick_policy::access::Grant;
 use bailiwick_policy::command::{Command, GroupRef};
+use bailiwick_policy::document::SelectedKind;
 use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
 use bailiwick_policy::report::list::{Item, List};
 use bailiwick_rpc::call::ZoneGroupsRequest;
@@ -44,6 +45,7 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a GroupVerb) -> Actio
         GroupVerb::EndBreakGlass { store } => {
             Action::plan(platform::end_break_glass(context, store))
         }
+        GroupVerb::Copy(args) => Action::copy(SelectedKind::AccessGroup, args),
         GroupVerb::Suspend { group } => Action::command(async {
             Ok(Command::DeactivateGroup { org: context.org().await?, group: group.as_str().into() })
         }),

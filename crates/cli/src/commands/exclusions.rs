@@ -65,7 +65,7 @@ impl Render for ExclusionList {
         if self.exclusions.is_empty() {
             return text.note("no results");
         }
-        text.table(
+        text.sorted_table(
             &["id", "members"],
             self.exclusions.iter().map(|it| vec![it.id.clone(), it.describe()]),
         );

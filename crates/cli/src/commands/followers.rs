@@ -212,7 +212,7 @@ impl Render for FollowerList {
             "TLS expiry",
             "note",
         ];
-        text.table(&header, self.followers.iter().chain(&self.revoked).map(cells));
+        text.sorted_table(&header, self.followers.iter().chain(&self.revoked).map(cells));
         for node in &self.silent_nodes {
             text.note(format!("no response from node {node}: its latest contacts may be missing"));
         }

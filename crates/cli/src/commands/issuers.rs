@@ -144,7 +144,10 @@ impl Render for IssuerList {
             "email_verification",
             "sign_in_client",
         ];
-        text.table(&columns, self.items.iter().map(|item| show::cells(&json!(item), &columns)));
+        text.sorted_table(
+            &columns,
+            self.items.iter().map(|item| show::cells(&json!(item), &columns)),
+        );
         self.items.iter().for_each(|item| note_assumption(item, text));
     }
 }

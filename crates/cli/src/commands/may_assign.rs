@@ -50,6 +50,6 @@ impl Render for MayAssignList {
     fn render(&self, text: &mut Text) {
         let groups = self.user_groups.iter();
         let rows = groups.map(|it| vec![it.group.clone(), it.may_assign.join(", ")]);
-        text.table(&["group", "may_assign"], rows);
+        text.sorted_table(&["group", "may_assign"], rows);
     }
 }

@@ -1,6 +1,7 @@
 //! The `role` commands (APP-6, APP-10, APP-11).
 
 use bailiwick_policy::command::{Command, Reference};
+use bailiwick_policy::document::SelectedKind;
 use bailiwick_policy::reassignment::Transferable;
 use bailiwick_policy::report::list::List;
 
@@ -51,6 +52,7 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a RoleVerb) -> Action
         }
         RoleVerb::EndpointPrivilege(verb) => endpoint_privilege_action(context, verb),
         RoleVerb::List(listing) => Action::query(read::catalogue(context, List::Roles, listing)),
+        RoleVerb::Copy(args) => Action::copy(SelectedKind::Role, args),
         RoleVerb::Privileges(listing) => {
             Action::query(read::list(context, List::Privileges, listing))
         }

@@ -6,6 +6,7 @@ use bailiwick_admin::results::object::{ObjectFields, ObjectRecord};
 use bailiwick_admin::results::rules::{LimitRecord, RuleList, RuleRecord, WrittenRule};
 use bailiwick_policy::command::{Command, Reference};
 use bailiwick_policy::condition::RuleTest;
+use bailiwick_policy::document::SelectedKind;
 use bailiwick_policy::ids::{Revision, RuleId, Tick};
 use bailiwick_policy::model::access_rule::{
     Amendment, RuleCommand, RuleEdit, RuleTerms, TimeLimit,
@@ -36,6 +37,7 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a RuleVerb) -> Action
         RuleVerb::Limit(args) => Action::command(limit(context, args)),
         RuleVerb::Remove { id } => Action::command(command(context, id, RuleCommand::Remove)),
         RuleVerb::List(args) => Action::query(list(context, args)),
+        RuleVerb::Copy(args) => Action::copy(SelectedKind::Rule, args),
         RuleVerb::Show { id } => Action::query(show(context, id)),
     }
 }
@@ -212,8 +214,11 @@ async fn get(
 
 impl Render for RuleList {
     fn render(&self, text: &mut Text) {
+        let mut rules = Vec::from_iter(&self.rules);
+        rules.sort_by_cached_key(|rule| bailiwick_policy::name::sort_key(&rule.id));
+
         let mut rows = Vec::new();
-        for rule in &self.rules {
+        for rule in rules {
             let RuleRecord { id, group, allow, .. } = rule.clone();
             rows.push(vec![id, group, allow, rule.extent(), rule.tests.join(" and ")]);
             rows.extend(rule.limits.iter().map(limit_row));

@@ -1,6 +1,7 @@
 //! The `access-control` commands (the AC rules).
 
 use bailiwick_policy::command::{Command, Reference};
+use bailiwick_policy::document::SelectedKind;
 use bailiwick_policy::ids::ObjectId;
 use bailiwick_policy::report::list::List;
 
@@ -95,6 +96,7 @@ pub(crate) fn control_action<'a>(context: &'a Context<'_>, verb: &'a ControlVerb
         ControlVerb::List(listing) => {
             Action::query(read::catalogue(context, List::Controls, listing))
         }
+        ControlVerb::Copy(args) => Action::copy(SelectedKind::AccessControl, args),
         ControlVerb::Show { control } => {
             Action::query(show_bundle(context, Kind::Control, control))
         }

@@ -2,6 +2,7 @@
 
 use bailiwick_admin::results::item::{HoldingGroup, ItemView, Related};
 use bailiwick_policy::command::{Command, Reference};
+use bailiwick_policy::document::SelectedKind;
 use bailiwick_policy::ids::{ModuleId, ObjectId};
 use bailiwick_policy::object::AttachmentEdit;
 use bailiwick_policy::permission::{Actions, ModuleGrant};
@@ -47,6 +48,7 @@ pub(crate) fn action<'a>(context: &'a Context<'_>, verb: &'a SetVerb) -> Action<
             Action::command(remove_bundle(context, Kind::Set, set, *force))
         }
         SetVerb::List(listing) => Action::query(read::catalogue(context, List::Sets, listing)),
+        SetVerb::Copy(args) => Action::copy(SelectedKind::PermissionSet, args),
         SetVerb::Modules(listing) => Action::query(read::list(context, List::Modules, listing)),
         SetVerb::Show { set } => Action::query(show(context, set)),
     }

@@ -74,6 +74,6 @@ impl Render for TrialList {
         let mut columns = vec!["group", "name", "stores", "default"];
         columns.extend(self.rows.iter().any(|row| row.open > 0).then_some("open"));
         let cells = |row: &TrialRow| show::cells(&show::fields(row), &columns);
-        text.table(&columns, self.rows.iter().map(cells));
+        text.sorted_table(&columns, self.rows.iter().map(cells));
     }
 }

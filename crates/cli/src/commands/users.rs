@@ -177,7 +177,12 @@ async fn select_place(context: &Context<'_>, name: &PlaceName) -> Result<UserSel
 }
 
 fn new_id(id: &str) -> Result<UserId, CliError> {
-    build::value("user", id.trim().trim_start_matches("user:"))
+    id.trim().trim_start_matches("user:").parse().map_err(|error| {
+        CliError::Usage(format!(
+            "user: {error}; if this is an identity provider's ID, choose another and pass this one \
+             as --external-id"
+        ))
+    })
 }
 
 async fn object_id(context: &Context<'_>, name: &str) -> Result<ObjectId, CliError> {

@@ -2,19 +2,27 @@
 //! before it answers.
 
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
 use bailiwick_client::health::ClusterHealth;
 use bailiwick_client::home::{environment, state_file};
-use bailiwick_client::{Client, ClientError, Committed, WriteOutcome};
+use bailiwick_client::{Client, ClientConfig, ClientError, Committed, WriteOutcome};
 use bailiwick_policy::ids::{RequestId, Revision};
 use bailiwick_rpc::api::*;
 use bailiwick_rpc::call::*;
 use futures::future::BoxFuture;
 use tokio::sync::watch;
 
-use crate::api::{Api, CallError, Health, Message, SubmitOutcome, unpack};
+use crate::api::{
+    Api, CallError, Connection, Health, Message, SavedProfile, SubmitOutcome, unpack,
+};
+use crate::args::Common;
 use crate::connection::last_change::{LastChange, Unconfirmed};
+use crate::connection::profiles;
+use crate::connection::settings::{self, Settings};
+use crate::connection::sso::{self, Refresher};
+use crate::exit::CliError;
 
 /// How long a command waits for a node to have the user's last change. The client gives one node
 /// two seconds, so another can still be asked.
@@ -29,6 +37,16 @@ pub struct Remote {
     last_change: Option<LastChange>,
     default_at: At,
     changes: watch::Sender<Option<[Revision; 2]>>,
+    /// Adjusts the configuration of this connection, and of those that it opens.
+    configure: fn(&mut ClientConfig),
+}
+
+/// A new connection.
+pub(crate) struct Opened {
+    pub remote: Remote,
+    /// Keeps a sign-in from `login --sso` valid until it is dropped.
+    pub refresher: Option<Refresher>,
+    pub warning: Option<String>,
 }
 
 impl Remote {
@@ -42,17 +60,32 @@ impl Remote {
             last_change: None,
             default_at: At::Local,
             changes: watch::Sender::new(None),
+            configure: |_| {},
         }
     }
 
-    /// Includes the problems of refreshing a sign-in in the health.
-    pub fn with_sign_in(self, sign_in_problem: Option<watch::Receiver<Option<String>>>) -> Self {
-        Self { sign_in_problem, ..self }
-    }
+    /// Connects, after refreshing the sign-in if that is due.
+    pub(crate) async fn open(
+        settings: Settings,
+        configure: fn(&mut ClientConfig),
+    ) -> Result<Opened, CliError> {
+        let Settings { client: mut config, sign_in, .. } = settings;
+        configure(&mut config);
+        let warning = match &sign_in {
+            Some(store) => sso::prepare(store, &config).await?,
+            None => None,
+        };
 
-    /// Records the receipt of each committed change.
-    pub(crate) fn with_last_change(self, last_change: Option<LastChange>) -> Self {
-        Self { last_change, ..self }
+        let last_change = LastChange::of_cluster(&config.ca, &environment);
+        let client = Client::connect(config).map_err(call_error)?;
+        let refresher = match sign_in {
+            Some(store) => Refresher::start(store, client.clone())?,
+            None => None,
+        };
+
+        let sign_in_problem = refresher.as_ref().map(Refresher::problem);
+        let remote = Self { sign_in_problem, last_change, configure, ..Self::new(client) };
+        Ok(Opened { remote, refresher, warning })
     }
 
     /// The first and the last revision that this connection has committed.
@@ -208,5 +241,19 @@ impl Api for Remote {
     /// `$XDG_STATE_HOME/bailiwick/jobs`, or below `~/.local/state`.
     fn jobs_directory(&self) -> Option<PathBuf> {
         state_file(&environment, "jobs")
+    }
+
+    fn profiles(&self) -> Result<Vec<SavedProfile>, CallError> {
+        Ok(profiles::list(&environment)?.profiles)
+    }
+
+    fn connect<'a>(&'a self, common: &'a Common) -> BoxFuture<'a, Result<Connection, CallError>> {
+        Box::pin(async move {
+            let settings = settings::resolve(common, &environment)?.signed_in()?;
+            let target = settings.target(common);
+
+            let Opened { remote, refresher, .. } = Self::open(settings, self.configure).await?;
+            Ok(Connection { api: Arc::new(remote), target, _refresher: Arc::new(refresher) })
+        })
     }
 }

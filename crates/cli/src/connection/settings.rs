@@ -10,8 +10,10 @@ use bailiwick_client::{ClientConfig, Credential};
 use bailiwick_policy::ids::OrgCode;
 use bailiwick_rpc::tls::KeyFiles;
 
+use crate::api::Target;
 use crate::args::Common;
 use crate::connection::environment::Environment;
+use crate::connection::profiles;
 use crate::connection::sso::Store;
 use crate::exit::CliError;
 use crate::input::build;
@@ -27,7 +29,9 @@ pub struct Settings {
     pub client: ClientConfig,
     /// The organisation for commands that name none.
     pub org: Option<OrgCode>,
-    /// The name of the environment.
+    /// The profile that the settings come from.
+    pub profile: Option<String>,
+    /// The name of the environment, or else of the profile, or else the address of a node.
     pub environment: String,
     /// Whether all changes are refused.
     pub read_only: bool,
@@ -36,6 +40,17 @@ pub struct Settings {
 }
 
 impl Settings {
+    /// Describes where the settings lead. `common` has the flags that they were resolved from.
+    pub fn target(&self, common: &Common) -> Target {
+        Target {
+            common: common.clone(),
+            profile: self.profile.clone(),
+            environment: self.environment.clone(),
+            org: self.org.clone(),
+            read_only: self.read_only,
+        }
+    }
+
     /// Fails if there is no credential, since every node would refuse the client.
     pub fn signed_in(self) -> Result<Self, CliError> {
         match self.client.credential {
@@ -73,8 +88,12 @@ pub fn resolve(common: &Common, lookup: Lookup<'_>) -> Result<Settings, CliError
         // The profile names the org of its own credential.
         settings.org = None;
     }
-    if settings.client.nodes.is_empty() {
-        return Err(CliError::NoCluster);
+    let Some(first_node) = settings.client.nodes.first() else {
+        let saved = profiles::list(lookup)?.profiles;
+        return Err(CliError::NoCluster(saved.into_iter().map(|profile| profile.name).collect()));
+    };
+    if settings.environment.is_empty() {
+        settings.environment = settings.profile.as_ref().unwrap_or(first_node).clone();
     }
     if settings.client.ca.as_os_str().is_empty() {
         return Err(CliError::Usage(
@@ -108,14 +127,19 @@ fn base(common: &Common, lookup: Lookup<'_>) -> Result<Settings, CliError> {
         return Ok(Settings {
             client: dev.client_config(),
             org,
+            profile: None,
             environment: "dev".to_owned(),
             read_only: false,
             sign_in: None,
         });
     }
-    let from_flags = || {
-        let client = ClientConfig::new(Vec::new(), Default::default(), Credential::None);
-        Settings { client, org: None, environment: String::new(), read_only: false, sign_in: None }
+    let from_flags = || Settings {
+        client: ClientConfig::new(Vec::new(), Default::default(), Credential::None),
+        org: None,
+        profile: None,
+        environment: String::new(),
+        read_only: false,
+        sign_in: None,
     };
     // Nodes and an authority are another cluster, whose nodes must not get the token of a profile.
     if !common.nodes.is_empty() && common.ca.is_some() {
@@ -144,8 +168,14 @@ fn base(common: &Common, lookup: Lookup<'_>) -> Result<Settings, CliError> {
     };
     let org =
         profile.org.as_deref().map(|org| build::value("`org` in the profile", org)).transpose()?;
-    let environment = profile.environment.clone().unwrap_or_else(|| name.to_owned());
-    Ok(Settings { client, org, environment, read_only: profile.read_only, sign_in })
+    Ok(Settings {
+        client,
+        org,
+        profile: Some(name.to_owned()),
+        environment: profile.environment.clone().unwrap_or_default(),
+        read_only: profile.read_only,
+        sign_in,
+    })
 }
 
 fn credential(common: &Common) -> Result<Option<Credential>, CliError> {
@@ -265,6 +295,7 @@ mod tests {
         };
         let settings = resolve(&common, &nowhere).expect("complete");
         assert_eq!(settings.client.nodes, ["n1:7001"]);
+        assert_eq!(settings.environment, "n1:7001");
         assert_eq!(
             (settings.client.write_timeout, settings.client.attempt_timeout),
             (Duration::from_millis(700), Duration::from_millis(700))

@@ -2,7 +2,7 @@
 //! and this module says what happens if it means nothing, or several things.
 
 use bailiwick_policy::decide::request::Subject;
-use bailiwick_policy::ids::{OrgCode, UserId};
+use bailiwick_policy::ids::{OrgCode, UserId, lower_store_case};
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
 use bailiwick_policy::name::abbreviate;
 use bailiwick_policy::place::{Place, PlaceLevel};
@@ -69,13 +69,13 @@ impl Resolver<'_> {
     pub async fn subject(&self, text: &str) -> Result<String, CliError> {
         let typed = Subject::parse(text).ok();
         if matches!(typed, Some(Subject::Store(_) | Subject::Till(_))) {
-            return Ok(text.to_owned());
+            return Ok(lower_store_case(text.to_owned()));
         }
 
         match self.meaning(NameKind::Subject, text).await? {
             Some(subject) => Ok(subject),
             None if typed.is_some() => Ok(text.to_owned()),
-            None if text.contains('/') => Ok(format!("till:{text}")),
+            None if text.contains('/') => Ok(lower_store_case(format!("till:{text}"))),
             None => Err(CliError::Usage(format!(
                 "no user, application or store `{}` that you can see: search with `bailiwick user \
                  list TEXT`, or add the kind, as in `user:ID`",

@@ -3,6 +3,7 @@
 use bailiwick_admin::results::item::{ItemList, ItemRecord, ItemView, Related};
 use bailiwick_policy::ids::{ObjectId, OrgCode, Revision};
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
+use bailiwick_policy::name::sort_key;
 use bailiwick_policy::report::list::{Anchor, Item, List, ListQuery};
 use bailiwick_policy::state::Via;
 use serde::Serialize;
@@ -85,7 +86,11 @@ async fn read_list(
         anchor: Anchor::Start,
         limit: PAGE_ROWS_MAX,
     };
-    let listed = list_all(context.api, &query, listing.limit, &context.at(), built_ins).await?;
+    let mut listed = list_all(context.api, &query, listing.limit, &context.at(), built_ins).await?;
+    // The IDs of proposals are in the order of their times.
+    if !context.common.json && !matches!(listed.items.first(), Some(Item::Proposal { .. })) {
+        listed.items.sort_by_cached_key(|item| sort_key(&item.key()));
+    }
 
     let mut empty = None;
     if listed.items.is_empty() {

@@ -88,7 +88,7 @@ async fn with_file(
         revision: planned.revision,
         changes,
         changes_total,
-        warnings: planned.uncompared,
+        warnings: planned.own_warnings,
     })
 }
 

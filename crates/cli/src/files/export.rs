@@ -54,13 +54,21 @@ pub(crate) async fn export(
     json: bool,
 ) -> Result<Exported, CliError> {
     let (kind, to) = match what {
-        Export::Org { file, without_people } => {
+        Export::Org { file, only, .. } if !only.is_empty() => {
+            return files::export_selection(context, file.as_deref(), only, json).await;
+        }
+        Export::Org { file, without_people, .. } => {
             return files::export(context, file.as_deref(), *without_people, json).await;
         }
         Export::Users { with_sets: false, to } => (ExportKind::Users, to),
         Export::Users { with_sets: true, to } => (ExportKind::UsersWithSets, to),
         Export::Stores { group, selector, to } => {
             return stores(context, group.as_deref(), selector.as_ref(), to, json).await;
+        }
+        Export::Matrix(_) => {
+            return Err(CliError::Local(
+                "internal error: a matrix is exported as a query".to_owned(),
+            ));
         }
         Export::Zones { to } => (ExportKind::Zones, to),
         Export::Concepts { to } => (ExportKind::Concepts, to),

@@ -41,7 +41,7 @@ const GROUPS: [(&str, &str); 9] = [
     ("Organisation and store", "org zone concept store till"),
     ("User access", "user user-group rule permission-set access-control"),
     ("Till and application access", "access-group endpoint application role"),
-    ("Authentication", "login logout whoami credential directory"),
+    ("Authentication", "login logout profile whoami credential directory"),
     ("Change control", "proposal schedule undo review audit"),
     ("Whole policy", "policy import export"),
     ("Cluster", "cluster follower"),
@@ -50,7 +50,7 @@ const GROUPS: [(&str, &str); 9] = [
 
 /// The commands that change no policy, by their name at any depth.
 const QUERIES: &str = "calls check compare completions denies diff explain export jobs lint list login \
-    logout man matrix modules notify privileges report scopes show status stores test tour undone \
+    logout man modules notify privileges report scopes show status stores test tour undone \
     usage verify watch what-can who-can whoami zones";
 
 /// The changes that cannot be proposed or scheduled, by their path.
@@ -70,8 +70,11 @@ const DEFERRING_FLAGS: &[&str] = &["propose", "propose_for", "when"];
 /// The definition in which each command shows only the flags of a change that it accepts.
 pub fn presented() -> Command {
     let mut program = Cli::command().mut_subcommands(hide_flags_of_queries);
-    let restricted =
-        [("cluster/backup", ALL_FLAGS), (IMMEDIATE, DEFERRING_FLAGS), (UNSCHEDULABLE, &["when"])];
+    let restricted = [
+        ("cluster/backup policy/matrix", ALL_FLAGS),
+        (IMMEDIATE, DEFERRING_FLAGS),
+        (UNSCHEDULABLE, &["when"]),
+    ];
     for (paths, flags) in restricted {
         for path in paths.split(' ') {
             program = edit(program, path, &|command| hide_flags(command, flags));

@@ -3,7 +3,7 @@
 use bailiwick_admin::schedule::Due;
 use clap::error::ErrorKind;
 
-use crate::args::{Cli, Common, Subcommand, Verb};
+use crate::args::{Cli, Common, ImportVerb, Subcommand, Verb};
 use crate::escape::safe;
 use crate::exit::CliError;
 
@@ -61,7 +61,7 @@ impl Invocation {
     }
 
     pub fn is_import(&self) -> bool {
-        self.subcommand.as_import().is_some()
+        matches!(*self.subcommand, Subcommand::Import(ImportVerb::File(_) | ImportVerb::Matrix(_)))
     }
 
     /// Parses the arguments that follow `bailiwick`.

@@ -95,9 +95,19 @@ pub(crate) fn retry_key(
             let arguments = record!("ImportSets", "file": file, "layout": layout);
             ("Catalogue", arguments, Some(file_digest(file)?))
         }
+        Subcommand::Policy(PolicyVerb::Apply(Apply { file, force, copied: Some(_), .. })) => {
+            ("Copy", record!("Copy", "original": file, "force": force), None)
+        }
         Subcommand::Policy(PolicyVerb::Apply(args)) => {
-            let Apply { file, prune, force, from_other_org, expect, allow_interim_access: _ } =
-                args;
+            let Apply {
+                file,
+                prune,
+                force,
+                from_other_org,
+                expect,
+                allow_interim_access: _,
+                copied: _,
+            } = args;
             let arguments = if *from_other_org {
                 record!("Apply",
                     "file": file, "prune": prune, "expect": expect, "from_other_org": from_other_org)
@@ -248,6 +258,8 @@ fn access_group(verb: &GroupVerb) -> Option<String> {
         GroupVerb::BreakGlass(_) | GroupVerb::Suggest(_) => return None,
         // The command does not depend on the time or on the current state.
         GroupVerb::Default(_) => return None,
+        // A copy runs as `policy apply`.
+        GroupVerb::Copy(_) => return None,
         GroupVerb::List { .. }
         | GroupVerb::Show { .. }
         | GroupVerb::Stores { .. }
@@ -266,6 +278,8 @@ fn access_control(verb: &ControlVerb) -> Option<String> {
         }
         // The command does not depend on the time or on the current state.
         ControlVerb::Scope(_) | ControlVerb::Entity(_) => return None,
+        // A copy runs as `policy apply`.
+        ControlVerb::Copy(_) => return None,
         ControlVerb::List(_) | ControlVerb::Show { .. } => return None,
     })
 }
@@ -333,6 +347,8 @@ fn rule(verb: &RuleVerb) -> Option<String> {
         }
         // The command does not depend on the time or on the current state.
         RuleVerb::Remove { .. } => return None,
+        // A copy runs as `policy apply`.
+        RuleVerb::Copy(_) => return None,
         RuleVerb::List(_) | RuleVerb::Show { .. } => return None,
     })
 }
@@ -384,6 +400,8 @@ fn permission_set(verb: &SetVerb) -> Option<String> {
         SetVerb::Remove { set, force } => record!("Remove", "set": set, "force": force),
         // The command does not depend on the time or on the current state.
         SetVerb::Transfer(_) => return None,
+        // A copy runs as `policy apply`.
+        SetVerb::Copy(_) => return None,
         SetVerb::List(_) | SetVerb::Show { .. } | SetVerb::Modules(_) => return None,
     })
 }
@@ -398,6 +416,8 @@ fn role(verb: &RoleVerb) -> Option<String> {
         RoleVerb::Remove { role, force } => record!("Remove", "role": role, "force": force),
         // The command does not depend on the time or on the current state.
         RoleVerb::Transfer(_) | RoleVerb::EndpointPrivilege(_) => return None,
+        // A copy runs as `policy apply`.
+        RoleVerb::Copy(_) => return None,
         RoleVerb::List(_) | RoleVerb::Show { .. } | RoleVerb::Privileges(_) => return None,
     })
 }

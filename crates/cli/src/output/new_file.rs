@@ -96,10 +96,10 @@ impl Drop for NewFile {
     }
 }
 
-/// Writes a text to a file that does not exist yet, and leaves none behind on failure.
-pub(crate) fn private(path: &Path, text: &str) -> io::Result<()> {
+/// Writes a file that does not exist yet, and leaves none behind on failure.
+pub(crate) fn private(path: &Path, content: &(impl AsRef<[u8]> + ?Sized)) -> io::Result<()> {
     let mut file = OpenOptions::new().write(true).create_new(true).mode(OWNER_ONLY).open(path)?;
-    let written = file.write_all(text.as_bytes()).and_then(|()| file.sync_all());
+    let written = file.write_all(content.as_ref()).and_then(|()| file.sync_all());
     written.inspect_err(|_| drop(fs::remove_file(path)))
 }
 

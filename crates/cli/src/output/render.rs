@@ -7,6 +7,7 @@
 //! messages, prompts and streams.
 
 use bailiwick_admin::export::rows_to_csv;
+use bailiwick_policy::name::sort_key;
 use serde::Serialize;
 use serde_json::Value;
 
@@ -78,6 +79,13 @@ impl Text {
     pub fn table(&mut self, header: &[&str], rows: impl IntoIterator<Item = Vec<String>>) {
         let header = header.iter().map(|title| (*title).to_owned()).collect();
         self.blocks.push(Block::Table { header, rows: rows.into_iter().collect() });
+    }
+
+    /// Like [`Self::table`], in the order in which people expect the first column.
+    pub fn sorted_table(&mut self, header: &[&str], rows: impl IntoIterator<Item = Vec<String>>) {
+        let mut rows = Vec::from_iter(rows);
+        rows.sort_by_cached_key(|row| row.first().map(|cell| sort_key(cell)));
+        self.table(header, rows);
     }
 
     /// Combines the tables into one CSV, and turns the lines around them into notes. A text without

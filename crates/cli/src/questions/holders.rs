@@ -173,8 +173,14 @@ fn render_table(report: &WhoCanReport, text: &mut Text) {
         }
         return;
     }
-    let rows: Vec<[String; 6]> =
+    let mut rows: Vec<[String; 6]> =
         report.rows.iter().flat_map(PermittedSubject::grant_rows).map(cells).collect();
+    // The kinds of subject keep their order.
+    let kind = |[subject, ..]: &[String; 6]| subject.split(':').next().map(str::to_owned);
+    for of_kind in rows.chunk_by_mut(|one, other| kind(one) == kind(other)) {
+        of_kind.sort_by_cached_key(|[subject, ..]| bailiwick_policy::name::sort_key(subject));
+    }
+
     let is_used =
         |at: usize| rows.iter().any(|row| row.get(at).is_some_and(|cell| !cell.is_empty()));
     let used: Vec<usize> = (0..COLUMNS.len()).filter(|at| is_used(*at)).collect();

@@ -222,6 +222,8 @@ struct AuditView {
     /// The message for an empty list.
     #[serde(skip)]
     empty: Option<&'static str>,
+    #[serde(skip)]
+    columns: Vec<&'static str>,
     /// The cells of the table.
     #[serde(skip)]
     rows: Vec<Vec<String>>,
@@ -236,15 +238,13 @@ async fn list(
     limit: usize,
     page: impl AsyncFn(AuditQuery) -> Result<HistoryReply, CallError>,
 ) -> Result<AuditView, CliError> {
-    let (mut entries, mut rows) = (Vec::new(), Vec::new());
+    let mut entries = Vec::new();
     let (mut reply, mut more) = (AuditReply::default(), true);
     while more && entries.len() < limit {
         query.max = (limit - entries.len()).min(AUDIT_PAGE_MAX);
         let found = page(query.clone()).await?;
         for entry in &found.page.entries {
-            let record = AuditRecord::with_events(entry, &found.events);
-            rows.extend(table_rows(&record, query.object.as_ref()));
-            entries.push(record);
+            entries.push(AuditRecord::with_events(entry, &found.events));
         }
         reply = found.page;
         query.cursor = reply.next;
@@ -256,9 +256,24 @@ async fn list(
         sentence_rows = sentences::rows(context.api, &entries).await;
     }
 
+    let object = query.object.as_ref();
+    let (columns, rows) = if context.common.csv {
+        (sentences::csv_columns(), sentences::csv_rows(context.api, &entries, object).await?)
+    } else {
+        (COLUMNS.to_vec(), entries.iter().flat_map(|entry| table_rows(entry, object)).collect())
+    };
+
     let AuditReply { next, floor, revision, in_force, .. } = reply;
     let page = AuditPage { entries, next, floor, revision, in_force };
-    Ok(AuditView { page, oldest_first: query.oldest_first, more, empty, rows, sentence_rows })
+    Ok(AuditView {
+        page,
+        oldest_first: query.oldest_first,
+        more,
+        empty,
+        columns,
+        rows,
+        sentence_rows,
+    })
 }
 
 impl Render for AuditView {
@@ -268,7 +283,7 @@ impl Render for AuditView {
             None if text.is_for_terminal => {
                 text.table(&sentences::COLUMNS, self.sentence_rows.iter().cloned());
             }
-            None => text.table(&COLUMNS, self.rows.iter().cloned()),
+            None => text.table(&self.columns, self.rows.iter().cloned()),
         }
         if let Some(revision) = self.page.in_force {
             text.note(format!(

@@ -12,10 +12,12 @@ use bailiwick_rpc::api::{At, MemberChange, MemberChangeRequest};
 use bailiwick_rpc::token::Token;
 
 use crate::api::{Api, CallError};
-use crate::args::{Common, Import, Replace, ReviewVerb, Subcommand};
+use crate::args::{Common, Import, MatrixImport, Replace, ReviewVerb, Subcommand};
 use crate::cluster::{members, replace, upgrade};
 use crate::context::Context;
 use crate::exit::{CliError, Exit};
+use crate::files::copy;
+pub use crate::files::copy::Prepared as PreparedCopy;
 use crate::files::import::trial::{self, Trial};
 use crate::files::import::{self, Tried};
 use crate::grammar::invocation::Invocation;
@@ -26,7 +28,7 @@ use crate::output::render::Report;
 use crate::output::sentence::{self, Names};
 use crate::output::show;
 use crate::run::{self, as_of, dispatch};
-use crate::write::action::{Action, Download, Plan};
+use crate::write::action::{self, Action, Download, Imported, Plan};
 pub use crate::write::invitation::Invitation;
 use crate::write::secret::{NewSecret, Purpose};
 
@@ -53,6 +55,8 @@ pub enum Answer {
     Tried(Vec<String>, Exit, Tried),
     /// The dry run of the import wizard.
     Trial(Box<Trial>),
+    /// A copy, which the console stages after it has switched to the destination.
+    Copy(Box<PreparedCopy>),
 }
 
 /// A change for the console to stage.
@@ -155,13 +159,19 @@ async fn evaluate(api: &dyn Api, request: &Request) -> Result<Answer, CliError> 
 
     let (exit, tried) = match dispatch::action(&context, subcommand) {
         Action::Query(query) => (render(query.await?.as_ref())?, None),
+        Action::Change(action::Change::Copy(original, args)) => {
+            let latest = self::context(api, request, &request.command.common)?;
+            return Ok(Answer::Copy(Box::new(copy::prepare(&latest, &original, args).await?)));
+        }
         Action::Change(_) => return plan_change(api, request).await.map(Answer::Change),
         Action::Import(args) => {
-            check_import_files(args)?;
-            if args.corrections.is_some() {
+            let (Imported::Rows(Import { file, errors, resume, .. })
+            | Imported::Matrix(MatrixImport { file, errors, resume, .. })) = args;
+            check_import_files(file.as_deref(), errors.as_deref())?;
+            if let Imported::Rows(args @ Import { corrections: Some(_), .. }) = args {
                 return Ok(Answer::Trial(Box::new(trial::run(&context, args, &mut out).await?)));
             }
-            if let Import { resume: Some(_), .. } = args {
+            if resume.is_some() {
                 out.line("resuming keeps the applied batches and sends the remaining ones")?;
                 (Exit::Done, Some(Tried::default()))
             } else {
@@ -227,9 +237,9 @@ fn report_file(subcommand: &Subcommand) -> Option<&Path> {
     }
 }
 
-fn check_import_files(args: &Import) -> Result<(), CliError> {
-    refuse_overwrite(args.errors.as_deref())?;
-    if args.file.as_deref().is_some_and(crate::input::is_stdin) {
+fn check_import_files(file: Option<&Path>, errors: Option<&Path>) -> Result<(), CliError> {
+    refuse_overwrite(errors)?;
+    if file.is_some_and(crate::input::is_stdin) {
         let message = "the console cannot read standard input: specify a file";
         return Err(CliError::Usage(message.to_owned()));
     }

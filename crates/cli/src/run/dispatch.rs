@@ -8,8 +8,8 @@ use futures::TryFutureExt;
 
 use crate::api::CallError;
 use crate::args::{
-    AnyMatrix, Cli, ClusterVerb, ImportVerb, Lint, PolicyVerb, ProposalVerb, Question, Subcommand,
-    TestFiles, Verb,
+    AnyMatrix, Cli, ClusterVerb, Export, ImportVerb, Lint, PolicyVerb, ProposalVerb, Question,
+    Subcommand, TestFiles, Verb,
 };
 use crate::cluster::members;
 use crate::commands::{
@@ -25,7 +25,7 @@ use crate::output::new_file;
 use crate::questions::check::CheckResult;
 use crate::questions::{check, compare, holders, matrix, tenures, who_can, whoami, words};
 use crate::reports::audit;
-use crate::write::action::{Action, Change, Download, Plan};
+use crate::write::action::{Action, Change, Download, Imported, Plan};
 use crate::write::ends;
 use crate::write::secret::NewSecret;
 use crate::{cluster, files};
@@ -69,10 +69,12 @@ fn handler<'a>(context: &'a Context<'_>, subcommand: &'a Subcommand) -> Action<'
         Subcommand::Credential(verb) => credential::action(context, verb),
 
         Subcommand::Policy(verb) => policy_action(context, verb),
-        Subcommand::Import(ImportVerb::File(args)) => Action::Import(args),
+        Subcommand::Import(ImportVerb::File(args)) => Action::Import(Imported::Rows(args)),
+        Subcommand::Import(ImportVerb::Matrix(args)) => Action::Import(Imported::Matrix(args)),
         Subcommand::Import(ImportVerb::Jobs(args)) => {
             Action::query(jobs::list(context, args.this_cluster))
         }
+        Subcommand::Export(Export::Matrix(args)) => Action::query(matrix::export(context, args)),
         Subcommand::Export(export) => Action::Download(Download::Export(export.clone())),
 
         Subcommand::Review(verb) => reviews::action(context, verb),
@@ -99,6 +101,7 @@ pub(crate) async fn plan(
         }
         Change::Enrol(args) => (enrolment::prepare(context, args).await?.plan, None),
         Change::Apply(args) => (files::commands(context, args).await?, None),
+        Change::Copy(..) => return Err(files::copy::nested()),
         Change::Approve(args) => {
             let proposal = proposals::resolve(context, &args.id).await?;
             (vec![Command::Approve { org: context.org().await?, proposal }].into(), None)
@@ -135,7 +138,9 @@ fn policy_action<'a>(context: &'a Context<'_>, verb: &'a PolicyVerb) -> Action<'
             Some(path) => Action::query(matrix::actions::save(context, path)),
             None => Action::query(matrix::actions::read(context)),
         },
-        PolicyVerb::Matrix(AnyMatrix::Grants(verb)) => Action::query(matrix::matrix(context, verb)),
+        PolicyVerb::Matrix(AnyMatrix::Grants(verb)) => {
+            Action::query(matrix::matrix(context, verb.kind(), verb.flags()))
+        }
         PolicyVerb::Compare(args) => Action::query(compare::compare(context, args)),
         PolicyVerb::Exclusion(verb) => exclusions::action(context, verb),
     }

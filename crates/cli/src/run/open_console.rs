@@ -5,10 +5,10 @@ use std::time::{Duration, SystemTime};
 
 use bailiwick_client::home::environment;
 use bailiwick_client::{ClientConfig, Credential};
-use bailiwick_policy::ids::OrgCode;
 use bailiwick_rpc::token::Token;
 use tokio::runtime::Builder;
 
+use crate::api::Target;
 use crate::args::{Common, Login, Sso};
 use crate::connection::remote::Remote;
 use crate::connection::settings;
@@ -23,12 +23,7 @@ const PROBE_EVERY: Duration = Duration::from_secs(1);
 
 /// How the console opens.
 pub struct Opening {
-    /// The default is the caller's own organisation, or the first one.
-    pub org: Option<OrgCode>,
-    pub environment: String,
-    /// The flags that select the same cluster on the command line.
-    pub flags: Vec<String>,
-    pub read_only: bool,
+    pub target: Target,
     pub tour: bool,
     /// Whether there is no credential.
     pub needs_sign_in: bool,
@@ -39,6 +34,8 @@ pub struct Opening {
 /// What the user entered in the console's sign-in form.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct SignIn {
+    /// The flags that select the cluster. The console may have switched since it opened.
+    pub common: Common,
     pub code: Token,
     /// The profile that gets the new credential.
     pub profile: String,
@@ -55,14 +52,16 @@ pub(crate) fn run(
     let (mut common, mut tour, mut failed) = (common.clone(), tour, None);
     while let Some(request) = open(console, &common, tour, failed.take(), out)? {
         tour = false;
-        match sign_in(&common, &request) {
+        match sign_in(&request) {
             Ok(()) => {
                 let profile = request.profile;
                 out.note(&format!("signed in: next time, run `bailiwick --profile {profile}`"))?;
-                let (profile, deadline) = (Some(profile), common.deadline);
-                common = Common { profile, deadline, ..Common::default() };
+                common = request.common.for_profile(&profile);
             }
-            Err(error) => failed = Some((request, error.to_string())),
+            Err(error) => {
+                common = request.common.clone();
+                failed = Some((request, error.to_string()));
+            }
         }
     }
     Ok(Exit::Done)
@@ -89,28 +88,24 @@ fn open(
     failed_sign_in: Option<(SignIn, String)>,
     out: &mut Out<'_>,
 ) -> Result<Option<SignIn>, CliError> {
-    let mut settings = settings::resolve(common, &environment)?;
+    let settings = settings::resolve(common, &environment)?;
     let needs_sign_in =
         matches!(settings.client.credential, Credential::None) && settings.sign_in.is_none();
-    settings.client.probe_every = (!needs_sign_in).then_some(PROBE_EVERY);
-    settings.client.write_timeout = write_timeout(&settings.client);
     let reminder = reminder(&settings.client.credential, SystemTime::now());
-    let opening = Opening {
-        org: settings.org.clone(),
-        environment: settings.environment.clone(),
-        flags: common.flags(),
-        read_only: settings.read_only,
-        tour,
-        needs_sign_in,
-        failed_sign_in,
-    };
+    let opening = Opening { target: settings.target(common), tour, needs_sign_in, failed_sign_in };
     let request = block_on(Builder::new_multi_thread(), async {
-        let (remote, _refresher) = connect_and_refresh(settings, out).await?;
+        let (remote, _refresher) = connect_and_refresh(settings, configure, out).await?;
         console(remote, opening).await
     })?;
     // Nobody would see what is printed before the console opens.
     reminder.iter().try_for_each(|told| out.note(told))?;
     Ok(request)
+}
+
+/// Adjusts the configuration of each connection that the console uses.
+fn configure(client: &mut ClientConfig) {
+    client.probe_every = (client.credential != Credential::None).then_some(PROBE_EVERY);
+    client.write_timeout = write_timeout(client);
 }
 
 /// Every write of the console is a confirmation, which takes as long as its preview. The first
@@ -119,7 +114,8 @@ fn write_timeout(client: &ClientConfig) -> Duration {
     client.read_timeout.saturating_mul(2)
 }
 
-fn sign_in(common: &Common, request: &SignIn) -> Result<(), CliError> {
+fn sign_in(request: &SignIn) -> Result<(), CliError> {
+    let common = &request.common;
     let settings = settings::resolve(common, &environment)?;
     let options = Sso::default();
     let args = Login { code: None, save_as: None, id: None, label: None, lasts: None, options };

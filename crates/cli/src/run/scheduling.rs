@@ -31,7 +31,7 @@ pub(super) async fn schedule(
     due.note.iter().try_for_each(|note| out.note(note))?;
 
     // An import has a job instead of a request ID.
-    let is_import = subcommand.as_import().is_some();
+    let is_import = matches!(subcommand, Subcommand::Import(_));
     let request_id = if is_import { context.common.request_id } else { Some(request_id) };
     let common = Common { request_id, ..context.common.clone() };
     let context = Context {
@@ -74,7 +74,7 @@ async fn due(
 
 async fn concerned(context: &Context<'_>, subcommand: &Subcommand) -> Result<Concerned, CliError> {
     // A file concerns all stores, and may be a pipe, which can be read only once.
-    let is_file = subcommand.as_import().is_some() || matches!(subcommand, Subcommand::Policy(_));
+    let is_file = matches!(subcommand, Subcommand::Import(_) | Subcommand::Policy(_));
     if is_file || reads_stdin(subcommand) {
         return Ok(Concerned::default());
     }

@@ -9,17 +9,19 @@ use std::time::{Duration, SystemTime};
 use bailiwick_admin::results::error::Failure;
 use bailiwick_client::home::{Lookup, environment};
 use bailiwick_client::profile::Profiles;
-use bailiwick_client::{Client, Credential};
+use bailiwick_client::{Client, ClientConfig, Credential};
 use bailiwick_help::{completion, man};
 use bailiwick_rpc::renewal::Expiry;
 use bailiwick_rpc::token::Token;
 use clap::error::ErrorKind;
 use tokio::runtime::{Builder, Runtime};
 
-use crate::args::{Cli, ClusterVerb, Common, Lint, Login, PolicyVerb, SetupVerb, Subcommand, Verb};
-use crate::connection::last_change::LastChange;
+use crate::args::{
+    Cli, ClusterVerb, Common, Lint, Login, PolicyVerb, ProfileVerb, SetupVerb, Subcommand, Verb,
+};
 use crate::connection::login::{self, LoginResult, Place};
-use crate::connection::remote::{Remote, call_error};
+use crate::connection::profiles;
+use crate::connection::remote::{Opened, Remote, call_error};
 use crate::connection::settings::{self, Settings};
 use crate::connection::sso::{self, Refresher};
 use crate::context::{Context, ReadLine};
@@ -70,6 +72,9 @@ pub fn main(
         None | Some(Verb::Tour) => {
             let tour = matches!(cli.verb, Some(Verb::Tour));
             open_console::run(&console, &cli.common, tour, &mut out)
+        }
+        Some(Verb::Profile(ProfileVerb::List)) => {
+            profiles::list(&environment).and_then(|list| out.report(&list))
         }
         Some(Verb::Setup(SetupVerb::Completions { shell })) => {
             completion::script(*shell, "bailiwick")
@@ -210,7 +215,7 @@ fn one(cli: &Cli, subcommand: &Subcommand, out: &mut Out<'_>) -> Result<Exit, Cl
     }
     block_on(Builder::new_current_thread(), async {
         let (org, read_only) = (settings.org.clone(), settings.read_only);
-        let (mut remote, _refresher) = connect_and_refresh(settings, out).await?;
+        let (mut remote, _refresher) = connect_and_refresh(settings, |_| {}, out).await?;
         if reads_own_writes(&cli.common, subcommand) && remote.read_own_writes().await.is_err() {
             out.note(
                 "warning: no node has confirmed that it has your last change, so the result may \
@@ -272,7 +277,7 @@ fn login_of(cli: &Cli, args: &Login, code: &str, out: &mut Out<'_>) -> Result<Ex
     let profile = login::profile(args, &common);
     common.profile = common.profile.filter(|_| common.nodes.is_empty());
     let settings = match settings::resolve(&common, &environment) {
-        Err(CliError::NoCluster) => {
+        Err(CliError::NoCluster(_)) => {
             return Err(CliError::Usage(
                 "no cluster specified: run `bailiwick --nodes HOST:PORT --ca ca.pem login CODE`; \
                  ask the person who invited you for the address and the CA certificate"
@@ -308,7 +313,7 @@ pub(crate) fn redeem(
     };
     block_on(Builder::new_current_thread(), async {
         let (org, read_only) = (settings.org.clone(), settings.read_only);
-        let remote = Remote::new(connect(settings)?);
+        let remote = Remote::new(Client::connect(settings.client).map_err(call_error)?);
         let context = Context {
             api: &remote,
             common,
@@ -355,22 +360,13 @@ pub(crate) fn reader(is_seen: bool) -> ReadLine {
 
 /// Connects, and keeps a sign-in from `login --sso` valid for as long as the refresher lives.
 pub(crate) async fn connect_and_refresh(
-    mut settings: Settings,
+    settings: Settings,
+    configure: fn(&mut ClientConfig),
     out: &mut Out<'_>,
 ) -> Result<(Remote, Option<Refresher>), CliError> {
-    let last_change = LastChange::of_cluster(&settings.client.ca, &environment);
-    let Some(store) = settings.sign_in.take() else {
-        return Ok((Remote::new(connect(settings)?).with_last_change(last_change), None));
-    };
-    sso::prepare(&store, &settings.client, out).await?;
-    let client = connect(settings)?;
-    let refresher = Refresher::start(store, client.clone())?;
-    let remote = Remote::new(client).with_sign_in(refresher.as_ref().map(Refresher::problem));
-    Ok((remote.with_last_change(last_change), refresher))
-}
-
-fn connect(settings: Settings) -> Result<Client, CliError> {
-    Client::connect(settings.client).map_err(|error| call_error(error).into())
+    let Opened { remote, refresher, warning } = Remote::open(settings, configure).await?;
+    warning.iter().try_for_each(|warning| out.note(warning))?;
+    Ok((remote, refresher))
 }
 
 /// Runs the work of a command on a runtime of its own.

@@ -34,7 +34,10 @@ use bailiwick_rpc::api::*;
 use bailiwick_rpc::call::Call;
 use futures::future::BoxFuture;
 
-use crate::api::{Api, CallError, Health, Message, SubmitOutcome};
+use crate::api::{
+    Api, CallError, Connection, Health, Message, SavedProfile, SubmitOutcome, Target,
+};
+use crate::args::Common;
 
 /// The time in the command line's tests. Request ids are made at it, so that none is too old or
 /// ahead of it.
@@ -131,6 +134,8 @@ pub struct Fake {
     pub is_usage_complete: Shared<bool>,
     /// The recorded calls. The nodes in `dead` are gaps in them.
     pub calls: Shared<CallTable>,
+    /// The saved profiles, each with the cluster that it leads to.
+    pub profiles: Shared<Vec<(SavedProfile, Arc<Fake>)>>,
     /// Directory of job files.
     pub jobs: tempfile::TempDir,
     pub health: tokio::sync::watch::Sender<Health>,
@@ -175,6 +180,7 @@ impl Fake {
             used: Shared::default(),
             is_usage_complete: Shared::default(),
             calls: Shared::new(CallTable::new(Tick(0))),
+            profiles: Shared::default(),
             jobs: tempfile::tempdir().expect("a folder"),
             health: tokio::sync::watch::Sender::new(Health {
                 node: Some(1),
@@ -206,6 +212,16 @@ impl Fake {
         *fake.state.borrow_mut() = self.state.borrow().clone();
         *fake.rows.borrow_mut() = self.rows.borrow().clone();
         fake
+    }
+
+    /// Saves a profile that leads to an organisation of another cluster.
+    pub fn save_profile(&self, name: &str, org: &str, cluster: impl Into<Arc<Self>>) {
+        let profile = SavedProfile {
+            name: name.to_owned(),
+            org: Some(org.to_owned()),
+            ..SavedProfile::default()
+        };
+        self.profiles.borrow_mut().push((profile, cluster.into()));
     }
 
     pub fn version(&self) -> ClusterVersion {
@@ -469,5 +485,28 @@ impl Api for Fake {
 
     fn jobs_directory(&self) -> Option<PathBuf> {
         Some(self.jobs.path().to_owned())
+    }
+
+    fn profiles(&self) -> Result<Vec<SavedProfile>, CallError> {
+        Ok(self.profiles.borrow().iter().map(|(profile, _)| profile.clone()).collect())
+    }
+
+    fn connect<'a>(&'a self, common: &'a Common) -> BoxFuture<'a, Result<Connection, CallError>> {
+        Box::pin(async move {
+            let name = common.profile.clone().unwrap_or_default();
+            let found = self.profiles.borrow().iter().find(|(it, _)| it.name == name).cloned();
+            let (profile, api) =
+                found.ok_or_else(|| CallError::Refused(format!("profile `{name}` not found")))?;
+
+            let org = common.org.clone().or(profile.org);
+            let target = Target {
+                common: common.clone(),
+                environment: profile.environment.unwrap_or_else(|| name.clone()),
+                profile: Some(name),
+                org: org.map(|org| org.parse().expect("a code")),
+                read_only: profile.read_only || common.read_only,
+            };
+            Ok(Connection { api, target, _refresher: Arc::new(()) })
+        })
     }
 }

@@ -315,7 +315,9 @@ fn a_fault_of_a_file_is_told_with_its_place_and_nothing_is_applied() {
     let file = path(&fake, "acme.yaml");
     for (text, told) in [
         ("zonez:\n  a: {name: A}\n", "zonez"),
-        ("stores:\n  North: {name: N}\n", "invalid store code"),
+        ("stores:\n  North 1: {name: N}\n", "invalid store code"),
+        ("stores:\n  N1: {name: N}\n  n1: {name: M}\n", "`n1` on line 3 are one store"),
+        ("endpoints:\n  PSOT /a: {}\n", "unknown HTTP method `PSOT`"),
         (
             "endpoints:\n  GET: {}\n",
             "endpoints.GET: expected a method, a space and a path template",

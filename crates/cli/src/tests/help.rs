@@ -63,7 +63,7 @@ fn every_command_is_in_one_group() {
     listed.sort_unstable();
 
     assert_eq!(listed, visible);
-    assert!(listed.len() <= 35, "{}", listed.len());
+    assert!(listed.len() <= 36, "{}", listed.len());
 }
 
 /// Whether a subcommand can be previewed, proposed and scheduled.

@@ -13,6 +13,7 @@ mod built_ins;
 mod calls;
 mod changes;
 mod codes;
+mod copies;
 mod deferred;
 mod delivery;
 mod directories;
@@ -203,7 +204,7 @@ fn words_of(fake: &Fake, words: Vec<String>, terminal: Option<ReadLine>) -> Seen
             Some(Verb::Subcommand(subcommand)) => {
                 run::in_mode(&context, &cli.mode, subcommand, &mut out).await
             }
-            Some(Verb::Setup(_) | Verb::Tour) | None => Ok(Exit::Done),
+            Some(Verb::Profile(_) | Verb::Setup(_) | Verb::Tour) | None => Ok(Exit::Done),
         }?;
 
         let Some(limit) = cli.common.wait_for_followers else { return Ok(exit) };

@@ -42,6 +42,31 @@ fn the_audit_is_listed_newest_first_over_pages_until_the_limit() {
 }
 
 #[test]
+fn the_audit_log_as_csv_says_what_each_entry_changed() {
+    let fake = Fake::acme();
+    done(&fake, "store allocate --group Instore north-7 --yes");
+    let path = fake.jobs.path().join("audit.csv");
+    done(&fake, &format!("audit export {}", path.display()));
+
+    let exported = std::fs::read_to_string(path).expect("the export");
+    for csv in [exported, done(&fake, "audit list --oldest-first --csv").stdout] {
+        assert!(csv.lines().next().is_some_and(|it| it.ends_with(",reason,description")), "{csv}");
+        assert!(csv.lines().last().is_some_and(|it| it.contains("Instore")), "{csv}");
+    }
+}
+
+#[test]
+fn importing_resources_that_groups_already_list_warns_once() {
+    let fake = Fake::acme();
+    let rows = "method,path,resource\nGET,/otp,OTP\nGET,/cards,Card\nGET,/staff,Staff\n";
+    let seen = done(&fake, &format!("import endpoints {} --yes", file(&fake, "new.csv", rows)));
+
+    let output = seen.stdout + &seen.stderr;
+    assert_eq!(output.matches("already have cells").count(), 1, "{output}");
+    assert!(output.contains("resources `Card`, `OTP`, `Staff`"), "{output}");
+}
+
+#[test]
 fn a_text_is_looked_for_in_all_entries_and_all_that_they_changed() {
     let fake = Fake::acme();
     let rows: String = (0..35).map(|n| format!("s{n},Store {n}\n")).collect();

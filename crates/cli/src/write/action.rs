@@ -4,13 +4,14 @@
 use std::path::Path;
 
 use bailiwick_policy::command::Command;
+use bailiwick_policy::document::{Selected, SelectedKind};
 use bailiwick_policy::ids::{ObjectId, Revision};
 use bailiwick_rpc::api::{FeedStart, MemberChange};
 use futures::future::LocalBoxFuture;
 
 use crate::args::{
-    Apply, Approve, AuditFilter, BackupArgs, Denies, Enrol, Export, Import, Notify, Replace, Sure,
-    Watch,
+    Apply, Approve, AuditFilter, BackupArgs, CopyArgs, Denies, Enrol, Export, Import, MatrixImport,
+    Notify, Replace, Sure, Watch,
 };
 use crate::exit::CliError;
 use crate::output::render::Report;
@@ -26,7 +27,7 @@ pub(crate) enum Action<'a> {
     /// Changes the policy.
     Change(Change<'a>),
     /// Imports a file in batches.
-    Import(&'a Import),
+    Import(Imported<'a>),
     /// Changes the cluster's membership.
     Membership(Task<'a, MemberChange>, Sure),
     /// Replaces a member that has lost its data.
@@ -41,6 +42,13 @@ pub(crate) enum Action<'a> {
     Login,
 }
 
+/// What a file to import holds.
+#[derive(Clone, Copy)]
+pub(crate) enum Imported<'a> {
+    Rows(&'a Import),
+    Matrix(&'a MatrixImport),
+}
+
 /// A change of the policy. All kinds can be previewed; they differ in how they are submitted.
 pub(crate) enum Change<'a> {
     Commands(Task<'a, Plan>),
@@ -50,6 +58,8 @@ pub(crate) enum Change<'a> {
     Enrol(&'a Enrol),
     Apply(&'a Apply),
     Approve(&'a Approve),
+    /// Reads an object here, and then runs as `Apply` in another organisation or cluster.
+    Copy(Selected, &'a CopyArgs),
 }
 
 /// The commands of a change.
@@ -110,6 +120,11 @@ impl<'a> Action<'a> {
     /// A change that may come with warnings.
     pub fn plan(handler: impl Future<Output = Result<Plan, CliError>> + 'a) -> Self {
         Self::Change(Change::Commands(Box::pin(handler)))
+    }
+
+    /// The copy of an object of this kind.
+    pub fn copy(kind: SelectedKind, args: &'a CopyArgs) -> Self {
+        Self::Change(Change::Copy(kind.named(&args.name), args))
     }
 
     /// A change that registers a new secret.

@@ -137,7 +137,7 @@ async fn show_and_ask(
         && !commands.iter().all(blocks_somebody);
     let must_confirm = is_interactive(context)
         && (!options.pruned.is_empty()
-            || (disrupts && is_prompt_seen)
+            || ((disrupts || options.always_asks) && is_prompt_seen)
             || is_asked_for(reply.risk.as_ref(), is_prompt_seen));
     if must_confirm || (options.show_impact && !out.json) {
         note_impact(reply, out)?;

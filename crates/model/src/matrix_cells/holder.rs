@@ -110,7 +110,8 @@ impl Holder<'_> {
             (Grants::Group(group), Row::Endpoint(id)) => {
                 let Some(endpoint) = self.org.endpoints.get(id) else { return Value::NONE };
                 let Some(resource) = &endpoint.resource else { return Value::NONE };
-                let has_level = group.levels(resource, endpoint.class).intersects(endpoint.needed());
+                let has_level =
+                    group.levels(resource, endpoint.class).intersects(endpoint.needed());
                 (has_level && group.admits(resource, endpoint.class, id)).into()
             }
             (Grants::Set(grants), Row::Module(id)) => {

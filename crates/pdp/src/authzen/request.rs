@@ -2,6 +2,7 @@
 
 use bailiwick_policy::condition::{Properties, PropertyMap};
 use bailiwick_policy::decide::request::Obligations;
+use bailiwick_policy::ids::with_lower_case_store_of;
 use serde::Deserialize;
 
 use super::json::{Array, Object, Text, decode};
@@ -323,7 +324,9 @@ impl SubjectFields {
 
     fn entity(&self, default: Option<&Self>) -> Result<Entity, MissingField> {
         let kind = self.kind(default)?;
-        Ok(Entity { kind, id: self.id.clone().ok_or(MissingField("subject.id"))? })
+        let id = self.id.clone().ok_or(MissingField("subject.id"))?;
+        let lowered = with_lower_case_store_of(&kind, &id).map(|id| Text(id.into()));
+        Ok(Entity { kind, id: lowered.unwrap_or(id) })
     }
 }
 

@@ -200,11 +200,12 @@ struct Assumed<'a> {
 
 impl Assumed<'_> {
     fn decide(&self, parsed: &Parsed<'_>, time: Option<Tick>) -> (AssumedAnswer, TestFindings) {
-        let projected = time.map(|time| state_at(self.state, parsed.org, parsed.subject, time));
+        let projected = time.map(|time| state_at(self.state, parsed.org, parsed.subject(), time));
         let state = projected.as_ref().unwrap_or(self.state);
         let target = parsed.target(state, || time.unwrap_or(self.now));
         // A state that is only assumed has no index.
-        let selected = target.select(parsed.org, parsed.subject, |it| evaluate::decide(state, it));
+        let selected =
+            target.select(parsed.org, parsed.subject(), |it| evaluate::decide(state, it));
         let check = selected.request;
 
         // The caller's own rights are those of the present.
@@ -239,15 +240,16 @@ impl Assumed<'_> {
     /// When the start or the end of a period next changes a decision. Opening hours stay as they
     /// are now.
     fn next_change(&self, parsed: &Parsed<'_>, present: Decision) -> Option<Tick> {
-        let limits = period_limits(self.state, parsed.org, parsed.subject).into_iter();
+        let limits = period_limits(self.state, parsed.org, parsed.subject()).into_iter();
         let mut later = limits.filter(|time| *time > self.state.clock).take(PERIOD_LIMITS_TRIED);
         later.find(|time| self.decision_at(parsed, *time) != present)
     }
 
     fn decision_at(&self, parsed: &Parsed<'_>, time: Tick) -> Decision {
-        let state = state_at(self.state, parsed.org, parsed.subject, time);
+        let state = state_at(self.state, parsed.org, parsed.subject(), time);
         let target = parsed.target(&state, || self.now);
-        let selected = target.select(parsed.org, parsed.subject, |it| evaluate::decide(&state, it));
+        let selected =
+            target.select(parsed.org, parsed.subject(), |it| evaluate::decide(&state, it));
         evaluate::decide(&state, &selected.request)
     }
 }

@@ -86,7 +86,7 @@ pub fn explain_at(
     let present = changed.as_ref().unwrap_or(&read.view.state);
     // A past revision shows the periods as they were enforced.
     let time = parsed.time().filter(|_| !is_historical(&request.at));
-    let projected = time.map(|time| state_at(present, parsed.org, parsed.subject, time));
+    let projected = time.map(|time| state_at(present, parsed.org, parsed.subject(), time));
     let hypothetical = projected.as_ref().or(changed.as_ref());
     let state = hypothetical.unwrap_or(present);
     // A hypothetical state has no index.
@@ -95,7 +95,7 @@ pub fn explain_at(
         None => decide(&read.view.index, request),
     };
     let target = parsed.target(state, || now);
-    let selected = target.select(parsed.org, parsed.subject, decide);
+    let selected = target.select(parsed.org, parsed.subject(), decide);
     if let Some(reason) = hidden_reason(viewer, present, &selected.request) {
         count(reason.into());
         let reply = build_reply(viewer, reason.into(), read, state, &selected);
@@ -123,7 +123,7 @@ fn explain_without_hidden_rules(
     now: Tick,
 ) -> Option<Explanation> {
     let target = parsed.target(seen, || now);
-    let selected = target.select(parsed.org, parsed.subject, |it| evaluate::decide(seen, it));
+    let selected = target.select(parsed.org, parsed.subject(), |it| evaluate::decide(seen, it));
 
     let explanation = explain_selected(seen, &parsed.asked, &selected);
     let agrees = explanation.reason.verdict() == decision.verdict();

@@ -14,7 +14,7 @@ use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::credential::Principal;
 use bailiwick_policy::decide::request::{Context, Decision, Obligations, Reason, Subject};
 use bailiwick_policy::decide::selection::{Asked, Selected, Target};
-use bailiwick_policy::ids::Tick;
+use bailiwick_policy::ids::{Tick, with_lower_case_store};
 use bailiwick_policy::state::{OrgState, State};
 use bailiwick_rpc::api::{
     At, CHECKS_MAX, CheckContext, CheckManyReply, CheckManyRequest, CheckReply, CheckRequest,
@@ -138,7 +138,7 @@ impl Pdp {
         let purpose = if is_live { Purpose::Enforce(authenticated) } else { Purpose::Inspect };
 
         let target = parsed.target(&read.view.state, || self.reader().now());
-        let selected = target.check(&read.view.index, parsed.org, parsed.subject);
+        let selected = target.check(&read.view.index, parsed.org, parsed.subject());
         let resource = parsed.resource(&request.resource);
         let decision = self.decide(&viewer, &selected, resource, purpose, &read);
         let reply = build_reply(&viewer, decision, &read, &read.view.state, &selected);
@@ -265,7 +265,7 @@ impl Pdp {
             cooperate(index).await;
 
             let target = parsed.target(&read.view.state, || self.reader().now());
-            let selected = target.check(&read.view.index, org, parsed.subject);
+            let selected = target.check(&read.view.index, org, parsed.subject());
             let resource = parsed.resource(resource);
             let decision = self.decide(&viewer, &selected, resource, purpose, &read);
             let CheckReply { decision, reason, obligations, places, would_deny, .. } =
@@ -403,7 +403,9 @@ async fn parse_batch<'a>(
 /// A check whose action has not been looked up yet.
 pub struct Parsed<'a> {
     pub org: &'a str,
-    pub subject: Subject<'a>,
+    subject: Subject<'a>,
+    /// Replaces the subject if its store code has capitals.
+    lowered_subject: Option<String>,
     asked: Asked<'a>,
     context: Context<'a>,
 }
@@ -416,9 +418,15 @@ impl<'a> Parsed<'a> {
         resource: &'a str,
         context: &'a CheckContext,
     ) -> Result<Self, Error> {
+        let lowered_subject = with_lower_case_store(subject);
         let subject = Subject::parse(subject).map_err(Error::BadRequest)?;
         let asked = Asked::parse(action, resource).map_err(Error::BadRequest)?;
-        Ok(Self { org, subject, asked, context: context.read() })
+        Ok(Self { org, subject, lowered_subject, asked, context: context.read() })
+    }
+
+    pub fn subject(&self) -> Subject<'_> {
+        let lowered = self.lowered_subject.as_deref().and_then(|text| Subject::parse(text).ok());
+        lowered.unwrap_or(self.subject)
     }
 
     pub fn target(&'a self, state: &'a State, now: impl FnOnce() -> Tick) -> Target<'a> {

@@ -9,7 +9,7 @@ use bailiwick_policy::decide::evaluate::codes;
 use bailiwick_policy::decide::evaluate::people::store_or_till;
 use bailiwick_policy::decide::request::Subject;
 use bailiwick_policy::ids::{CredentialId, GroupId, OrgCode, StoreCode, Tick};
-use bailiwick_policy::name::{SEARCH_OR, fold};
+use bailiwick_policy::name::{SEARCH_OR, search_form};
 use bailiwick_rpc::api::{DENIES_MAX, Denial, DenialKey, DenialMode};
 use serde::{Deserialize, Serialize};
 
@@ -102,7 +102,7 @@ impl Table {
         let Some(org) = query.org.as_ref().and_then(|org| self.orgs.get(org)) else { return part };
         part.dropped += org.dropped.within(query.period).map_or(0, |dropped| dropped.count);
 
-        let text = Test::Text(fold(&query.text));
+        let text = Test::Text(search_form(&query.text));
         let hits = org.rows().filter_map(|(subject, row)| query.hit(&text, subject, row));
         part.fill(hits.filter(|hit| is_visible(hit.subject, hit.row.place.as_deref())).collect());
         part
@@ -140,7 +140,8 @@ impl Test {
             Self::Text(text) => {
                 let DenialKey { method, resource, reason, .. } = key;
                 let request = example.map(Example::request).unwrap_or_default();
-                let all = fold(&format!("{subject} | {method} {resource} | {reason} | {request}"));
+                let all =
+                    search_form(&format!("{subject} | {method} {resource} | {reason} | {request}"));
                 text.split(SEARCH_OR).any(|alternative| all.contains(alternative))
             }
             Self::Subjects(subjects) => subjects.iter().any(|it| it == subject),

@@ -1,12 +1,11 @@
 //! The API catalogue of an org: resources and endpoints (AG-7, AG-40).
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bailiwick_model::access::{Class, Level};
 use bailiwick_model::command::*;
 use bailiwick_model::ids::*;
-use bailiwick_model::limits::EXAMPLES_MAX;
 use bailiwick_model::name::check_text;
 use bailiwick_model::object::*;
 use bailiwick_model::outcome::{Rejection, RejectionCode};
@@ -68,20 +67,26 @@ pub(crate) fn warn_of_cells(draft: &mut Draft<'_>) {
     };
 
     let ids: BTreeSet<&ResourceId> = created.iter().map(|resource| &resource.id).collect();
-    let mut groups_by_resource: BTreeMap<&ResourceId, BTreeSet<&str>> = BTreeMap::new();
+    let mut resources = BTreeSet::new();
+    let mut groups = BTreeSet::new();
     for group in org.groups.values() {
         for cell in group.grants.iter().filter(|cell| ids.contains(&cell.resource)) {
-            groups_by_resource.entry(&cell.resource).or_default().insert(group.name.as_str());
+            resources.insert(cell.resource.as_str());
+            groups.insert(group.name.as_str());
         }
     }
 
-    for (resource, groups) in groups_by_resource.into_iter().take(EXAMPLES_MAX) {
-        draft.warn(format!(
-            "these access groups already have cells for resource `{resource}`, and will grant \
-             access to its endpoints: {}",
-            list_items(groups)
-        ));
-    }
+    let (noun, pronoun) = match resources.len() {
+        0 => return,
+        1 => ("resource", "its"),
+        _ => ("resources", "their"),
+    };
+    draft.warn(format!(
+        "these access groups already have cells for {noun} {}, and will grant access to {pronoun} \
+         endpoints: {}",
+        list_items(resources),
+        list_items(groups)
+    ));
 }
 
 /// Creates or updates endpoints, and creates the resources and scopes that they name.

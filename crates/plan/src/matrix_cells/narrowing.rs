@@ -157,7 +157,11 @@ fn permitted_endpoints(org: &OrgState, grant: &Grant) -> Vec<EndpointId> {
     let has_level = |endpoint: &Endpoint| grant.levels.intersects(endpoint.needed());
 
     if let Some(Narrow::Only(listed)) = &grant.narrow {
-        return listed.iter().filter(|id| find(id).is_none_or(|it| has_level(it))).cloned().collect();
+        return listed
+            .iter()
+            .filter(|id| find(id).is_none_or(|it| has_level(it)))
+            .cloned()
+            .collect();
     }
     let permitted = endpoints_of(org, grant).filter(|it| grant.admits(&it.id) && has_level(it));
     permitted.map(|endpoint| endpoint.id.clone()).collect()

@@ -167,7 +167,10 @@ fn a_new_column_can_start_as_a_copy() {
     assert_eq!(world.no(group), RejectionCode::NameTaken);
 
     world.ok(copy(BundleKind::Control, "stock", vec![put(Row::Scope(id("wish.wish_read")), true)]));
-    assert_eq!(*world.acme_state().controls["copy"].scopes, [id("acme.stock"), id("wish.wish_read")]);
+    assert_eq!(
+        *world.acme_state().controls["copy"].scopes,
+        [id("acme.stock"), id("wish.wish_read")]
+    );
 }
 
 #[test]

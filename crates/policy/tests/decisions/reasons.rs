@@ -181,7 +181,12 @@ fn the_rules_give_their_reasons() {
             "GET /v2/customers",
             StoreUnknown,
         ),
-        ("gates: codes are case-sensitive", "till:INHERITS/t1", "GET /v2/customers", StoreUnknown),
+        (
+            "AG-38 store codes are lower-cased on entry",
+            "till:INHERITS/t1",
+            "GET /v2/customers",
+            StoreUnknown,
+        ),
         ("gates: a store has no slash", "store:inherits/t1", "GET /v2/customers", StoreUnknown),
         (
             "order: the endpoint before the place",

@@ -178,6 +178,7 @@ fn ag_9_ids_are_made_from_names() {
     let mut world = World::acme();
     for (name, expected) in [
         ("Straße & Weg", "strasse-weg"),
+        ("Épicerie", "epicerie"),
         ("!!!", "group"),
         ("???", "group-2"),
         ("a  b", "a-b"),

@@ -32,6 +32,22 @@ fn a_scope_may_imitate_another() {
 }
 
 #[test]
+fn an_id_lacks_the_accented_letters_of_its_name() {
+    let ids = both(World::acme()).map(|mut world| {
+        world.ok(create_group("Crème brûlée", &[]));
+        world.group("Crème brûlée").id.to_string()
+    });
+    assert_eq!(ids, ["cr-me-br-l-e", "creme-brulee"]);
+}
+
+#[test]
+fn an_endpoint_may_have_any_method() {
+    let typo = put_endpoints(PutMode::Import, vec![endpoint_row("PSOT", "/a", "Customer")]);
+    let codes = rejections(World::acme(), &operator(), &typo);
+    assert_eq!(codes, [None, Some(RejectionCode::EndpointInvalid.into())]);
+}
+
+#[test]
 fn a_store_may_get_any_time_zone() {
     let row = StoreRow { time_zone: Field::To("EST".into()), ..store_row("albany") };
     let codes = rejections(World::acme(), &operator(), &put_stores(PutMode::Import, vec![row]));

@@ -9,7 +9,7 @@ use bailiwick_policy::command::Actor;
 use bailiwick_policy::decide::PolicyView;
 use bailiwick_policy::ids::{CredentialId, ObjectId, OrgCode, Revision, Tick};
 use bailiwick_policy::model::local_limits::written_changes;
-use bailiwick_policy::name::{SEARCH_OR, fold};
+use bailiwick_policy::name::{SEARCH_OR, search_form};
 use bailiwick_policy::object::{Delta, Object};
 use bailiwick_policy::outcome::AuditRow;
 use bailiwick_policy::report::attachments::attachment_ids;
@@ -85,7 +85,7 @@ impl Search {
             actors,
             object: query.object,
             objects,
-            text: fold(&query.text),
+            text: search_form(&query.text),
             since: query.since,
             until: query.until,
             cursor: query.cursor,
@@ -151,7 +151,7 @@ impl Search {
         let mentions = |text: &str| {
             AuditEntry::from_row(&row, state).mentions(&row.changes, text)
                 || row.changes.iter().any(|change| refers_to(change, text))
-                || events.iter().any(|event| fold(&event.text).contains(text))
+                || events.iter().any(|event| search_form(&event.text).contains(text))
         };
         let is_match = self.actors.as_ref().is_none_or(|actors| actors.contains(&row.actor))
             && (self.objects.is_none() || !listed.is_empty() || !events.is_empty())
@@ -313,7 +313,7 @@ struct Found {
 /// Whether a case-folded text occurs in the name of a changed user or store, in a rule's action, or
 /// in the ID of an object that the change assigns or takes away.
 fn refers_to(change: &Delta, text: &str) -> bool {
-    let has_text = |field: &str| fold(field).contains(text);
+    let has_text = |field: &str| search_form(field).contains(text);
     let is_named = match change.object() {
         Some(Object::User(user)) => has_text(user.name.as_str()),
         Some(Object::Store(store)) => has_text(store.name.as_str()),

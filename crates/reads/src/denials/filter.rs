@@ -7,7 +7,7 @@ use bailiwick_admin::time::{StoreZones, TimeSpec, parse_past, parse_past_until};
 use bailiwick_pdp::denials::{Period, Query, Term, Test, denial_codes};
 use bailiwick_pdp::usage::MINUTE_MS;
 use bailiwick_policy::authority::visibility::{Viewer, Visibility, visible};
-use bailiwick_policy::ids::{GroupId, ObjectId, StoreCode, Tick};
+use bailiwick_policy::ids::{GroupId, ObjectId, StoreCode, Tick, lower_store_case};
 use bailiwick_policy::model::selector::parse::{self, Grammar};
 use bailiwick_policy::model::selector::{Condition as StoreCondition, Field};
 use bailiwick_policy::name::{abbreviate, fold, search_form};
@@ -220,7 +220,7 @@ impl Grammar for Condition {
     const ALL: &'static str = "no filter to select all denials";
 
     fn text(text: String) -> Self {
-        Self::Test(Test::Text(fold(&text)))
+        Self::Test(Test::Text(search_form(&text)))
     }
 
     fn keyed(key: &str, values: Vec<&str>) -> Result<Self, String> {
@@ -242,7 +242,8 @@ impl Grammar for Condition {
             "reason" => Self::Test(reasons(&texts()?)?),
             "till" | "user" | "application" => {
                 let ids: Vec<String> = texts()?;
-                Self::Test(Test::Subjects(ids.iter().map(|id| format!("{kind}:{id}")).collect()))
+                let subjects = ids.iter().map(|id| lower_store_case(format!("{kind}:{id}")));
+                Self::Test(Test::Subjects(subjects.collect()))
             }
             "endpoint" => Self::text(text()?),
             "scope" | "entity" | "module" | "action" => Self::text(format!("{key}:{}", text()?)),

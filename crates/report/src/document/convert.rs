@@ -9,6 +9,7 @@ use bailiwick_model::condition::Test;
 use bailiwick_model::condition::explicit_time_zone;
 use bailiwick_model::ids::*;
 use bailiwick_model::issuer::Issuer;
+use bailiwick_model::method;
 use bailiwick_model::object::*;
 use bailiwick_model::permission::{ModuleGrant, Permission};
 use bailiwick_model::place::Place;
@@ -180,19 +181,7 @@ fn in_order(org: &OrgState, object: &mut Object) {
         Object::Set(set) => {
             Arc::make_mut(&mut Arc::make_mut(set).grants).retain(|grant| !grant.actions.is_empty())
         }
-        Object::Group(group) => {
-            for cell in Arc::make_mut(&mut Arc::make_mut(group).grants) {
-                cell.narrow = cell.narrow.take().map(|narrow| {
-                    match narrow {
-                        Narrow::Only(only) => Narrow::Only(only.iter().map(unnamed).collect()),
-                        Narrow::Except(except) => {
-                            Narrow::Except(except.iter().map(unnamed).collect())
-                        }
-                    }
-                    .in_order()
-                });
-            }
-        }
+        Object::Group(group) => order_narrowings(Arc::make_mut(group)),
         Object::User(user) => {
             let mut more = user.more().clone();
             more.places = sorted(more.places);
@@ -209,6 +198,19 @@ fn in_order(org: &OrgState, object: &mut Object) {
             issuers.sort_by(|one, other| one.id.cmp(&other.id));
         }
         _as_it_is => {}
+    }
+}
+
+/// Sorts the endpoints of narrowed cells, and writes them as IDs.
+pub(super) fn order_narrowings(group: &mut Group) {
+    for cell in Arc::make_mut(&mut group.grants) {
+        cell.narrow = cell.narrow.take().map(|narrow| {
+            match narrow {
+                Narrow::Only(only) => Narrow::Only(only.iter().map(unnamed).collect()),
+                Narrow::Except(except) => Narrow::Except(except.iter().map(unnamed).collect()),
+            }
+            .in_order()
+        });
     }
 }
 
@@ -256,7 +258,7 @@ pub(super) fn concept_part(concept: &Concept) -> ConceptPart {
 
 /// How a document names an endpoint.
 pub(super) fn endpoint_key(endpoint: &Endpoint) -> Arc<str> {
-    format!("{} {}", endpoint.method, endpoint.template).into()
+    format!("{} {}", method::declared(&endpoint.method), endpoint.template).into()
 }
 
 pub(super) fn endpoint_part(endpoint: &Endpoint) -> EndpointPart {
@@ -278,23 +280,27 @@ pub(super) fn endpoint_part(endpoint: &Endpoint) -> EndpointPart {
 /// Creates an endpoint from a document. An existing endpoint keeps its id, even if its template
 /// would now give another one.
 pub(super) fn endpoint(
-    org: &OrgCode,
+    org: &OrgState,
     key: &str,
     part: &EndpointPart,
-    present: Option<&Endpoint>,
+    by_method_and_template: &BTreeMap<(&str, &str), &Endpoint>,
 ) -> Result<Endpoint, BadDocument> {
     let at = || format!("endpoints.{key}");
-    let (method, path) = key.split_once(' ').ok_or_else(|| {
+    let (written, path) = key.split_once(' ').ok_or_else(|| {
         bad(at(), "expected a method, a space and a path template, such as `GET /orders`")
     })?;
 
-    let method: Arc<str> = method.to_ascii_uppercase().into();
+    let method: Arc<str> = method::normalize(written).into();
+    let present = by_method_and_template.get(&(&*method, path)).copied();
     let (id, template, matchable) = match present {
         Some(present) => (present.id.clone(), present.template.clone(), present.matchable),
         None => endpoint_id(&method, path)
             .map(|(id, template)| (id, template.shown.into(), template.matchable))
             .map_err(|(_, why)| bad(at(), why))?,
     };
+    if !org.endpoints.contains_key(&id) {
+        method::check_new(written).map_err(|why| bad(at(), why))?;
+    }
 
     let permissions = part.permissions.iter().map(|text| {
         text.parse::<Permission>().map_err(|why| bad(format!("{}.permissions", at()), why))
@@ -309,7 +315,7 @@ pub(super) fn endpoint(
     };
 
     Ok(Endpoint {
-        org: org.clone(),
+        org: org.org.org.clone(),
         id,
         level: part.level.unwrap_or(Level::of_method(&method)),
         method,
@@ -532,11 +538,13 @@ pub(super) fn under_break_glass(org: &OrgState, wanted: Store) -> (Store, Option
 }
 
 pub(super) fn action_tables(org: &OrgState) -> BTreeMap<EntityId, ActionTablePart> {
-    let exported = |mut table: Table| {
-        table.rows.iter_mut().for_each(|row| row.require = Test::exported(&row.require));
-        table.into()
-    };
-    org.tables().map(|(id, table)| (id.clone(), exported(table.clone()))).collect()
+    org.tables().map(|(id, table)| (id.clone(), table_part(table))).collect()
+}
+
+pub(super) fn table_part(table: &Table) -> ActionTablePart {
+    let mut table = table.clone();
+    table.rows.iter_mut().for_each(|row| row.require = Test::exported(&row.require));
+    table.into()
 }
 
 fn external_id(org: &OrgState, target: &ObjectId) -> Option<Arc<str>> {

@@ -107,9 +107,9 @@ impl Document {
 
         let existing = org.endpoints.values().filter(|_| !self.endpoints.is_empty());
         let existing: BTreeMap<_, &Endpoint> =
-            existing.map(|endpoint| (endpoint_key(endpoint), &**endpoint)).collect();
+            existing.map(|it| ((&*it.method, &*it.template), &**it)).collect();
         for (key, part) in &self.endpoints {
-            let endpoint = endpoint(&to.code, key, part, existing.get(key).copied())?;
+            let endpoint = endpoint(org, key, part, &existing)?;
             to.put(Object::Endpoint, endpoint)?;
         }
         Ok(())

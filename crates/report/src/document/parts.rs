@@ -20,7 +20,9 @@ use bailiwick_model::place::{Bounds, Place};
 use serde::{Deserialize, Deserializer, Serialize};
 
 use super::times::{FileTime, beginning, bounds, end};
-use super::{ActionTablePart, BadDocument, HoursPart, LimitsPart, RulePart, Suspension, bad};
+use super::{
+    ActionTablePart, BadDocument, Granted, HoursPart, LimitsPart, RulePart, Suspension, bad,
+};
 
 /// A part of a document.
 pub trait Part: Clone {
@@ -215,7 +217,10 @@ parts! {
         stores: BTreeMap<StoreCode, StorePart>,
         users: BTreeMap<UserId, UserPart>,
         /// Without their keys.
-        applications: BTreeMap<ApplicationId, ApplicationPart>
+        applications: BTreeMap<ApplicationId, ApplicationPart>,
+        /// What the objects of a selection grant at their source, by `KIND:ID`.
+        #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+        selection: BTreeMap<Arc<str>, Granted>
     }
 
     /// The org itself.

@@ -1,6 +1,6 @@
 //! The rows and columns of a matrix, merged across the two revisions of a comparison.
 
-use bailiwick_model::name::fold;
+use bailiwick_model::name::sort_key;
 use bailiwick_model::report::matrix::window::{Heading, HeadingChange};
 
 use super::grants::Grants;
@@ -118,7 +118,7 @@ impl<'g, 'a> Axis<'g, 'a> {
     pub fn sort(self, indices: &mut [usize]) {
         indices.sort_by_cached_key(|&index| {
             let entry = self.entry(index)?;
-            Some((entry.rank, fold(entry.sort_text.unwrap_or(&entry.name)), &entry.id))
+            Some((entry.rank, sort_key(entry.sort_text.unwrap_or(&entry.name)), &entry.id))
         });
     }
 

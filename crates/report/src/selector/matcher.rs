@@ -285,7 +285,7 @@ fn not_found<'a>(noun: &str, typed: &str, known: impl Iterator<Item = &'a str>) 
 }
 
 /// The known name that a text most likely misspells or abbreviates.
-fn closest<'a>(typed: &str, known: impl Iterator<Item = &'a str>) -> Option<&'a str> {
+pub(crate) fn closest<'a>(typed: &str, known: impl Iterator<Item = &'a str>) -> Option<&'a str> {
     let typed = search_form(typed);
     let length = typed.chars().count();
     let candidates = known.filter_map(|name| {

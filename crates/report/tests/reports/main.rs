@@ -10,6 +10,7 @@ mod approvers;
 mod attachment_reports;
 mod audit_visibility;
 mod lint;
+mod matrix_import;
 mod queries;
 mod reviews;
 mod risk;

@@ -1,6 +1,6 @@
 //! The requests and replies of the check service.
 
-use bailiwick_model::ids::Revision;
+use bailiwick_model::ids::{Revision, lower_store_case};
 use bailiwick_model::report::explain::Explanation;
 use bailiwick_model::request::Context;
 use serde::{Deserialize, Serialize};
@@ -73,6 +73,11 @@ impl CheckContext {
     pub fn is_blank(&self) -> bool {
         let Self { place, instance, created_by, assigned_to, body_type, by_token: _ } = self;
         !instance && [place, created_by, assigned_to, body_type].into_iter().all(Option::is_none)
+    }
+
+    /// Returns the context with its store's code in lower case, for a report about the place.
+    pub fn normalized(&self) -> Self {
+        Self { place: self.place.clone().map(lower_store_case), ..self.clone() }
     }
 
     /// Returns the context in the form that the evaluator takes.

@@ -31,4 +31,6 @@ pub struct MatrixReply {
     pub revision: Revision,
     /// How stale the node's state may be, in milliseconds.
     pub staleness_ms: u64,
+    /// The [key](crate::cluster_id::ClusterId::key) of the cluster that counts that revision.
+    pub cluster: String,
 }

@@ -39,6 +39,25 @@ macro_rules! requests {
     )*};
 }
 
+/// Reads a window of a list.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ListRequest {
+    pub query: ListQuery,
+    pub at: At,
+    /// Whether to page through the keys in the order that people expect, unless the list is too
+    /// long for that. A window that has the whole list is left for the client to sort.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_for_display: bool,
+}
+
+impl ListRequest {
+    /// Creates the request.
+    pub fn new(query: ListQuery, at: At) -> Self {
+        Self { query, at, is_for_display: false }
+    }
+}
+
 /// A read without the built-in objects that the organisation does not use.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(transparent)]
@@ -72,6 +91,10 @@ requests! {
     ExplainRequest { check: CheckRequest }
     /// Finds every invalid row of an encoded command that imports rows.
     FaultsRequest { command: ByteBuf }
+    /// Exports objects, each as `KIND:NAME`, with what they depend on, as a JSON or YAML policy file.
+    SelectionRequest { org: Option<OrgCode>, objects: Vec<String>, as_json: bool, at: At }
+    /// The file, and the revision that it is from.
+    SelectionReply { text: String, revision: Revision }
     /// Lists the parts of recent SCIM requests that the nodes skipped.
     SkippedRequest { org: Option<OrgCode> }
     /// A part of a directory's request that was skipped, although the request succeeded.
@@ -115,8 +138,6 @@ requests! {
     /// Returns when a client last confirmed that it had stored a complete backup.
     #[derive(Default)]
     LastBackupRequest {}
-    /// Reads a window of a list.
-    ListRequest { query: ListQuery, at: At }
     /// Looks up typed names. The reply has the meanings of each as `KIND:ID`, which are none if the
     /// caller sees nothing with that name, and several if it is ambiguous.
     NamesRequest { org: Option<OrgCode>, kind: NameKind, names: Vec<String>, at: At }

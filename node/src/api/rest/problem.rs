@@ -273,10 +273,9 @@ fn rejection_status(code: &str) -> StatusCode {
         "request_expired" | "request_ahead" | "cluster_uninitialised" => {
             StatusCode::SERVICE_UNAVAILABLE
         }
-        "conflict" | "id_retired" | "identifier_retired" | "last_owner" | "approval_required"
-        | "version_required" | "group_allocated" | "group_is_default" | "schedule_finished" => {
-            StatusCode::CONFLICT
-        }
+        "conflict" | "cell_conflict" | "id_retired" | "identifier_retired" | "last_owner"
+        | "approval_required" | "version_required" | "group_allocated" | "group_is_default"
+        | "schedule_finished" => StatusCode::CONFLICT,
         _ if CONFLICTS.iter().any(|suffix| code.ends_with(suffix)) => StatusCode::CONFLICT,
         _ => StatusCode::UNPROCESSABLE_ENTITY,
     }

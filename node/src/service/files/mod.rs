@@ -4,6 +4,7 @@
 //! `batches` then submits the resulting commands.
 
 mod batches;
+mod matrix;
 mod org_view;
 mod policy_tests;
 
@@ -208,14 +209,11 @@ impl Service {
         let plan = move |seen: &OrgView| {
             let file = policy_file::load(&file, YAML_BUDGET)?;
             let state = seen.visible_state();
-            let uncompared = policy_file::uncompared(&file, state, &seen.org, options.prune);
-            let commands = policy_file::plan(file, state, &seen.org, options)?;
+            let (commands, warnings) =
+                policy_file::plan_with_warnings(file, state, &seen.org, options)?;
 
             Ok(Planned {
-                warnings: policy_file::ended_loans(&commands)
-                    .into_iter()
-                    .chain(uncompared)
-                    .collect(),
+                warnings: policy_file::ended_loans(&commands).into_iter().chain(warnings).collect(),
                 pruned: policy_file::pruned(&commands, options.prune),
                 has_interim_access: policy_file::has_interim_access(state, &commands),
                 ..Planned::new(commands, seen.view.revision)

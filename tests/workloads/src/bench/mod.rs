@@ -5,6 +5,7 @@ mod calls;
 mod followers;
 mod hostile;
 mod http;
+mod matrix;
 mod scim;
 mod size;
 mod staff;
@@ -19,6 +20,7 @@ pub enum Benchmark {
     Followers(followers::Options),
     Hostile(hostile::Options),
     Http(http::Options),
+    Matrix(matrix::Options),
     Scim(scim::Options),
     Size(size::Options),
     Staff(staff::Options),
@@ -32,6 +34,7 @@ pub async fn run(benchmark: Benchmark) -> Result<(), String> {
         Benchmark::Followers(options) => followers::run(options).await,
         Benchmark::Hostile(options) => hostile::run(options).await,
         Benchmark::Http(options) => http::run(options).await,
+        Benchmark::Matrix(options) => matrix::run(options).await,
         Benchmark::Scim(options) => scim::run(options).await,
         Benchmark::Size(options) => size::run(options).await,
         Benchmark::Staff(options) => staff::run(options).await,

@@ -1,16 +1,12 @@
-//! Access groups: the list with a summary of the selected group, and the sheet of a group's grants.
+//! Access groups: the list with a summary of the selected group.
 
-use std::collections::BTreeSet;
-
-use bailiwick_policy::access::{Class, Grant, Levels, Narrow};
+use bailiwick_policy::access::Levels;
 use bailiwick_policy::command::GroupRef;
-use bailiwick_policy::ids::{OrgCode, ResourceId};
-use bailiwick_policy::name::{Name, has_words, search_form};
-use bailiwick_policy::object::{Group, GroupKind, Meta, Object};
+use bailiwick_policy::object::{Group, GroupKind};
 use bailiwick_policy::report::list::GroupFilter;
 
 use super::allocate::group_cells;
-use super::grants::{self, EDIT, NEW, NEW_LIKE, Sheet};
+use super::grants::{self, EDIT, NEW, NEW_LIKE};
 use super::prelude::*;
 use super::stores::TILLS;
 use super::{matrices, suggest, trials};
@@ -18,7 +14,6 @@ use crate::cli::args::GroupVerb;
 use crate::console::built_ins;
 use crate::console::effect::Effects;
 use crate::console::filter::with_column;
-use crate::console::stage::{Bundle, Cells};
 
 /// The terminal width from which the bar of a group's share is drawn at its full width.
 const WIDE_TERMINAL_COLUMNS: u16 = 150;
@@ -72,6 +67,8 @@ pub static SCREEN: Screen = Screen {
         )
         .rowless(),
         matrices::OPEN,
+        matrices::IMPORT,
+        super::copy::COPY_TO,
         built_ins::TOGGLE,
     ],
     noun: "access-group",
@@ -305,179 +302,6 @@ fn stage_default(model: &mut Model, group: Option<Arc<Group>>, observe: bool) {
     let staged =
         model.stage.put(Staged { target: Some(ObjectId::Org(org)), ..Staged::new(title, command) });
     pipeline::staged(model, staged.map(|_| ()), text);
-}
-
-/// The sheet of access groups: levels on resources, Data and Config.
-pub static SHEET: Sheet = Sheet {
-    view: View::Groups,
-    blank: blank_group,
-    rows: List::Resources,
-    row: "Resources",
-    columns: &["Data", "Config"],
-    values: &["None", "Read", "Write", "Read+Write"],
-    value: |item, resource, column| {
-        as_group(item)
-            .zip(resource.parse().ok())
-            .map_or(0, |(group, resource)| group.levels(&resource, class_of(column)).bits())
-    },
-    offered: |item, column| endpoint_count(item, column) > 0,
-    group: |_| None,
-    command: group_command,
-};
-
-fn blank_group(org: OrgCode, name: Name) -> Option<Object> {
-    let group = Group {
-        org,
-        id: grants::staged_id(&name)?,
-        name,
-        description: "".into(),
-        kind: GroupKind::Custom,
-        active: true,
-        wildcard: false,
-        grants: Arc::default(),
-        meta: Meta::default(),
-    };
-    Some(Object::Group(Arc::new(group)))
-}
-
-/// Builds the command that creates or edits the sheet's group.
-fn group_command(
-    cells: &Cells,
-    org: OrgCode,
-    name: Option<Name>,
-    description: Option<Arc<str>>,
-) -> Option<Command> {
-    let group = as_group(&cells.bundle.item)?;
-    let mut grants = edited_grants(cells)?;
-
-    if !cells.bundle.is_new {
-        return Some(Command::EditGroup {
-            org,
-            group: GroupRef::from(group.id.clone()),
-            name,
-            description,
-            cells: grants,
-            widen: widened_cells(cells)?,
-        });
-    }
-
-    // A new group also gets the unedited grants of the group that it is copied from.
-    let is_unedited = |grant: &&Grant| {
-        !cells.cells.contains_key(&(grant.resource.to_string(), grant.class as u8))
-    };
-    grants.extend(group.grants.iter().filter(is_unedited).cloned());
-    grants.retain(|grant| !grant.levels.is_empty());
-
-    Some(Command::CreateGroup {
-        org,
-        name: name?,
-        description: description.unwrap_or_default(),
-        grants,
-    })
-}
-
-/// A grant for each edited cell; `None` if the key of a row is not a resource ID.
-fn edited_grants(cells: &Cells) -> Option<Vec<Grant>> {
-    let bundle = &cells.bundle;
-    let mut grants = Vec::new();
-
-    for ((resource, column), cell) in &cells.cells {
-        let resource: ResourceId = resource.parse().ok()?;
-        let narrow = match &cell.narrow {
-            Some(edited) => edited.clone(),
-            // A new group keeps the narrowing of the group that it is copied from.
-            None if bundle.is_new => narrowed(&bundle.item, resource.as_str(), *column),
-            None => None,
-        };
-
-        let levels = Levels::from_bits_truncate(cell.to);
-        grants.push(Grant { resource, class: class_of(*column), levels, narrow });
-    }
-    Some(grants)
-}
-
-/// The cells whose narrowing is removed; `None` if the key of a row is not a resource ID.
-fn widened_cells(cells: &Cells) -> Option<Vec<(ResourceId, Class)>> {
-    let widened = cells.cells.iter().filter(|(_, cell)| cell.narrow == Some(None));
-    widened
-        .map(|((resource, column), _)| Some((resource.parse().ok()?, class_of(*column))))
-        .collect()
-}
-
-/// What a cell of a group is narrowed to (AG-6).
-pub fn narrowed(item: &Item, resource: &str, column: u8) -> Option<Narrow> {
-    as_group(item)?.cell(&resource.parse().ok()?, class_of(column))?.narrow.clone()
-}
-
-fn class_of(column: u8) -> Class {
-    if column == 0 { Class::Data } else { Class::Config }
-}
-
-fn endpoint_count(item: &Item, column: u8) -> u64 {
-    let Item::Resource { data, config, .. } = item else { return 0 };
-    if column == 0 { *data } else { *config }
-}
-
-/// Notes below the sheet of a group; none for other bundles.
-pub fn notes(model: &Model, bundle: &Bundle) -> Vec<TextLine> {
-    let Some(group) = as_group(&bundle.item) else { return Vec::new() };
-
-    let mut notes = Vec::new();
-    notes.extend(narrowing_note(model, bundle));
-    notes.extend(read_only_note(model, group));
-    notes.extend(inert_grants_note(model, group));
-    notes
-}
-
-/// Lists the endpoints to which the selected cell is narrowed.
-fn narrowing_note(model: &Model, bundle: &Bundle) -> Option<TextLine> {
-    let item = model.item()?;
-    let column = model.grants.column;
-    let (levels, narrow, _) = grants::cell_state(model, bundle, &item.key(), column);
-    let narrow = narrow?;
-
-    let names: Vec<&str> = narrow.endpoints().iter().map(|endpoint| endpoint.as_str()).collect();
-    let mode = if matches!(narrow, Narrow::Only(_)) { "only" } else { "all except" };
-    let total = endpoint_count(item, column);
-    let endpoints = format!("{mode} {} of {total} endpoints: {}", names.len(), names.join(", "));
-
-    let text =
-        format!("◑ {} ({}): {}, {endpoints}", item.key(), class_of(column), SHEET.word(levels));
-    Some((text, model.theme.accent))
-}
-
-/// Says why the group cannot be edited.
-fn read_only_note(model: &Model, group: &Group) -> Option<TextLine> {
-    let reason = grants::can_edit(model).err()?;
-    let hint = if group.wildcard {
-        "this group grants all current and future resources"
-    } else {
-        "press 4, then n to create a custom group"
-    };
-    Some((format!("{reason}; {hint}"), model.theme.dim))
-}
-
-/// Lists the group's grants on resources that are not in the catalogue.
-fn inert_grants_note(model: &Model, group: &Group) -> Option<TextLine> {
-    let list = model.lists.get(&grants::ROWS).filter(|list| list.is_whole())?;
-    let filter = search_form(&list.query.text);
-    let listed: BTreeSet<String> = list.rows.iter().map(Item::key).collect();
-
-    // A fully loaded list has every resource of the catalogue whose name matches the filter.
-    let is_inert = |grant: &&Grant| {
-        !listed.contains(grant.resource.as_str()) && has_words(grant.resource.as_str(), &filter)
-    };
-    let inert: Vec<String> = group
-        .grants
-        .iter()
-        .filter(is_inert)
-        .map(|grant| format!("{} ({}: {})", grant.resource, grant.class, grant.levels))
-        .collect();
-    if inert.is_empty() {
-        return None;
-    }
-
-    Some((format!("no effect (not in the catalogue): {}", inert.join(", ")), model.theme.warn))
 }
 
 fn export_stores(model: &mut Model) {

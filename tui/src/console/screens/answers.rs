@@ -317,7 +317,7 @@ fn export_command([content, file, sets]: [FormEntry; 3]) -> Result<Subcommand, S
 
     let destination = || Destination { file: Some(PathBuf::from(&file)), delimiter: None };
     let exports = [
-        ("org", Export::Org { file: destination().file, without_people: false }),
+        ("org", Export::Org { file: destination().file, without_people: false, only: Vec::new() }),
         ("stores", Export::Stores { group: None, selector: None, to: destination() }),
         ("tills", Export::Tills { selector: None, to: destination() }),
         ("zones", Export::Zones { to: destination() }),
@@ -413,6 +413,10 @@ pub fn run(model: &mut Model, mut command: Invocation, tried: Tried, effects: &m
         if args.corrections.is_some() {
             super::import::on_started(model);
         }
+        args.dry_run = false;
+        args.sha256 = Some(tried.sha256);
+        args.expect = tried.digest;
+    } else if let Subcommand::Import(ImportVerb::Matrix(args)) = &mut *command.subcommand {
         args.dry_run = false;
         args.sha256 = Some(tried.sha256);
         args.expect = tried.digest;
@@ -515,7 +519,7 @@ pub fn any(model: &mut Model) {
 }
 
 fn submit_command_line(model: &mut Model, form: &Form, _: &mut Effects) -> Result<(), String> {
-    let words = command_line::parsed(form.text(0), &model.flags)?;
+    let words = command_line::parsed(form.text(0), &model.target.common.flags())?;
 
     match Invocation::parse(words.clone()).map_err(|error| error.to_string())? {
         Parsed::Command(command) => {

@@ -395,6 +395,22 @@ fn current(model: &Model) -> Option<&AuditEntry> {
     rows(model).get(model.cursor(View::Audit).at)
 }
 
+/// Stages the undo of this console's last change, and of those that were confirmed with it.
+pub fn undo_last(model: &mut Model) {
+    if !model.asked.contains_key(&QueryKey::Words) {
+        model.undo_queue = model.earlier_commits.clone();
+    }
+    undo(model, model.last_commit.clone());
+}
+
+/// Requests the next undo of the queue, once the previous one is staged.
+pub fn continue_undo(model: &mut Model) {
+    if !model.asked.contains_key(&QueryKey::Words) {
+        let next = model.undo_queue.pop();
+        undo(model, next);
+    }
+}
+
 /// Requests the commands that undo a change, given by its revision and its title, and stages them.
 /// The change may belong to another organisation.
 pub fn undo(model: &mut Model, change: Option<(Revision, String)>) {

@@ -195,7 +195,11 @@ pub fn question_here(model: &Model) -> Option<CheckRequest> {
     }
 }
 
-/// The action and the resource of a selected endpoint, scope or sub-module.
+/// The action and the resource of the selected endpoint, scope or sub-module.
+pub fn selected_access(model: &Model) -> Option<(String, String)> {
+    model.item().and_then(access_of).or_else(|| super::matrices::selected_access(model))
+}
+
 pub fn access_of(item: &Item) -> Option<(String, String)> {
     match item {
         Item::Endpoint { endpoint } => {
@@ -237,7 +241,7 @@ pub fn open(model: &mut Model, _: View) {
 
     // A selected subject or access replaces that part of the request, and resets the context.
     let subject = model.item().and_then(subject);
-    let access = model.item().and_then(access_of);
+    let access = selected_access(model);
     let is_new = subject.is_some() || access.is_some();
     if is_new {
         let (action, resource) = access.unwrap_or((question.action, question.resource));

@@ -174,6 +174,7 @@ fn rows(model: &Model) -> Vec<&FollowerRow> {
 
     let mut rows = all(model);
     rows.retain(|row| matches_filter(row, &filter) || is_at_named_store(model, row));
+    rows.sort_by_cached_key(|row| bailiwick_policy::name::sort_key(row.id.as_ref()));
     rows.sort_by_key(|row| (row.is_reachable(), row.decides_until.is_none()));
     rows
 }

@@ -4,6 +4,7 @@ use bailiwick_rpc::api::WhoAmI;
 
 use super::home::NEW_ORG;
 use super::prelude::*;
+use crate::console::switch;
 
 pub fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     // Only a platform operator can create an org.
@@ -57,8 +58,10 @@ fn no_org_text(model: &Model) -> String {
         Err(reason) => format!(" ({reason})"),
     };
 
+    let switch_key = model.keymap.key(None, switch::BINDING.name);
     format!(
-        "{problem}\n\n  1 {key}   Create an organisation and its first owner{obstacle}\n\nHome \
-         then leads through its stores, its people and a first rule."
+        "{problem}\n\n  {:8} Create an organisation and its first owner{obstacle}\n  \
+         {switch_key:8} Switch to another organisation or profile",
+        format!("1 {key}")
     )
 }

@@ -76,10 +76,11 @@ const TIME_ZONE: FormField =
     FormField::text("Time zone", "Of the dates, such as UTC. Empty means each store's own.")
         .extra()
         .flag("--time-zone");
-const SHEET: FormField = FormField::text("Sheet", "For a workbook with several possible sheets.")
-    .extra()
-    .flag("--sheet");
-const HIDDEN_ROWS: FormField = FormField::choice(
+pub(super) const SHEET: FormField =
+    FormField::text("Sheet", "For a workbook with several possible sheets.")
+        .extra()
+        .flag("--sheet");
+pub(super) const HIDDEN_ROWS: FormField = FormField::choice(
     "Hidden rows",
     "For a workbook with hidden or filtered rows.",
     &[
@@ -96,13 +97,13 @@ const TIME_ZONE_ALIAS: FormField = FormField::text(
 )
 .extra()
 .flag("--time-zone-alias");
-const FILE: FormField =
+pub(super) const FILE: FormField =
     FormField::new("File", "The CSV file or workbook to read.", Kind::File { must_exist: true });
 const DEFAULT: FormField =
     FormField::text("Defaults", "For blank cells, as in place=zone:north, groupName=Staff.")
         .extra()
         .flag("--default");
-const ENCODING: FormField =
+pub(super) const ENCODING: FormField =
     FormField::text("Encoding", "For a CSV file that is not in UTF-8, such as windows-1252.")
         .extra()
         .flag("--encoding");
@@ -378,12 +379,10 @@ fn focus(model: &Model) -> Focus {
 /// What a column can be imported as, the best match of the search first.
 fn choices(model: &Model) -> Vec<ColumnUse> {
     let Some(args) = args(model) else { return Vec::new() };
-    let label = (args.kind == ImportKind::Stores).then_some(ColumnUse::Label);
-    let fields = args.kind.columns().iter().map(|column| ColumnUse::Field(column.name));
-    let all = [ColumnUse::Skip].into_iter().chain(label).chain(fields);
 
     let rank_of = |choice: &ColumnUse| rank(&model.import.search, &draw::use_name(*choice), "");
-    let mut matches: Vec<ColumnUse> = all.filter(|choice| rank_of(choice).is_some()).collect();
+    let mut matches = ColumnUse::all(args.kind);
+    matches.retain(|choice| rank_of(choice).is_some());
     matches.sort_by_key(rank_of);
     matches
 }

@@ -8,6 +8,7 @@ pub mod audit;
 pub mod bundles;
 pub mod catalogue;
 pub mod cluster;
+pub mod copy;
 pub mod credentials;
 pub mod denies;
 pub mod directories;
@@ -16,7 +17,6 @@ pub mod exclusions;
 pub mod explain;
 pub mod followers;
 pub mod getting_started;
-pub mod grants;
 pub mod home;
 pub mod hours;
 pub mod import;
@@ -43,6 +43,8 @@ mod user_forms;
 pub mod users;
 pub mod who_can;
 pub mod zone_groups;
+
+pub use self::matrices::grants;
 
 /// The imports that most screens need.
 mod prelude {

@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use bailiwick_policy::issuer::{Algorithm, EmailVerification};
 
-use super::answers::none_runs;
 use super::home::NEW_ORG;
 use super::prelude::*;
 use crate::cli::args::{
     IssuerFlags, IssuerVerb, OrgVerb, SubjectClaims, parse_approval, parse_till_claims,
 };
+use crate::console::switch::{self, Destination};
 use crate::parse::parse_switch;
 
 /// The default of `org issuer set --leeway`.
@@ -156,17 +156,14 @@ fn can_enter(model: &Model) -> Result<(), &'static str> {
     if model.item().is_some_and(|item| is_current_org(model, item)) {
         return Err("this is already the current organisation");
     }
-    if !model.stage.edits.is_empty() {
-        return Err("apply or discard the pending changes first");
-    }
-    none_runs(model)
+    switch::can_leave(model)
 }
 
 /// Switches the console to the selected organisation.
 fn enter(model: &mut Model) {
     if let Some(Item::Org { org, .. }) = model.item() {
-        let code = org.org.clone();
-        model.enter(code);
+        let destination = Destination::Org(org.org.clone());
+        switch::to(model, destination, None);
     }
 }
 

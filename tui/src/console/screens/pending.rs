@@ -9,6 +9,7 @@ use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_rpc::api::{PreviewReply, RejectionBody};
 use ratatui::style::Style;
 
+use super::matrices::draft;
 use super::prelude::*;
 use crate::console::effect::Effects;
 use crate::console::model::Cursor;
@@ -72,8 +73,8 @@ const KEYS: &[Binding] = &[
         "rebase",
         "m",
         "Rebase",
-        "Rebase the change on the latest state; skip deleted stores",
-        |model, _| pipeline::rebase(model),
+        "Rebase the change on the latest state; skip deleted stores; overwrite conflicting cells",
+        rebase,
     )
     .when(can_rebase),
     Binding::new("keep", "ctrl-k", "Keep", "Keep a conflicting change pending and go back", keep)
@@ -298,8 +299,22 @@ fn has_conflict(model: &Model) -> Result<(), &'static str> {
     }
 }
 
+fn rebase(model: &mut Model, _: &mut Effects) {
+    if has_conflicting_cells(model) {
+        draft::overwrite_all(model);
+    }
+    pipeline::rebase(model);
+}
+
+fn has_conflicting_cells(model: &Model) -> bool {
+    current(model).is_some_and(|staged| draft::has_conflicts(model, staged))
+}
+
 /// An edit can be rebased after a conflict, or after some of its stores were deleted.
 fn can_rebase(model: &Model) -> Result<(), &'static str> {
+    if has_conflicting_cells(model) {
+        return is_unsent(model);
+    }
     if gone(model).is_empty() { has_conflict(model) } else { Ok(()) }
 }
 
@@ -402,6 +417,14 @@ fn detail_lines(model: &Model, staged: &Staged) -> Vec<TextLine> {
     }
 
     lines.extend(schedule::lines(theme, staged, model.wall_ms));
+    if draft::has_conflicts(model, staged) {
+        let key = model.keymap.key(Some(View::Pending), "rebase");
+        let text = format!(
+            "▲ Some staged cells conflict with other changes. Press {key} to overwrite them all, \
+             or choose for each in its matrix."
+        );
+        lines.push((text, theme.warn));
+    }
     lines.extend(phase_lines(model, staged));
     lines.extend(changes_section(model, staged));
     lines.extend(combined_lines(model));
@@ -480,6 +503,15 @@ fn rejection_lines(model: &Model, staged: &Staged, rejection: &RejectionBody) ->
              to `undo`, `policy apply` or `import openapi`."
         );
         lines.push((advice, theme.accent));
+    }
+
+    // Only a node of release 0.1.4, which cannot decode the command, rejects it in this way.
+    if rejection.code == RejectionCode::WrongKind.as_str()
+        && matches!(Mutation::from(&staged.command), Mutation::EditCells { .. })
+    {
+        let advice = "This node or the leader is too old to edit cells. Upgrade every node, or use \
+                      a command such as `access-group edit`.";
+        lines.push((advice.to_owned(), theme.accent));
     }
 
     lines.push((format!("✗ rejected: {}", rejection.message), theme.bad));

@@ -25,6 +25,7 @@ use self::report_tabs::ReportTab;
 pub use self::view::{draw_list_above_summary, draw_rows};
 use super::access_groups::default_group_marker;
 use super::bundles::is_predefined;
+use super::matrices::draft;
 use super::prelude::*;
 use super::rights;
 use crate::console::command_line::command_path;
@@ -176,7 +177,7 @@ pub fn subject(item: &Item) -> Option<String> {
 /// Whether a staged edit is about a record.
 pub fn is_staged(model: &Model, item: &Item) -> bool {
     // A new default group edits the organisation, but marks both the old and the new group.
-    id(item).is_some_and(|id| model.stage.touches(&id))
+    id(item).is_some_and(|id| model.stage.touches(&id) || draft::touches(model, &id))
         || default_group_marker(model, item).text.starts_with('±')
 }
 
@@ -188,6 +189,21 @@ pub fn has_item(model: &Model) -> Result<(), &'static str> {
 /// Whether the list has a record under its cursor, also while a tab has the focus.
 pub fn has_record(model: &Model) -> Result<(), &'static str> {
     record(model).map(|_| ()).ok_or("no row selected")
+}
+
+/// Whether an action on a single record is unambiguous. With marks, the cursor may be on a row
+/// that the user does not mean.
+pub fn has_one_record(model: &Model) -> Result<(), &'static str> {
+    has_no_marks(model)?;
+    has_record(model)
+}
+
+pub fn has_no_marks(model: &Model) -> Result<(), &'static str> {
+    if super::marks::in_effect(model).is_empty() {
+        Ok(())
+    } else {
+        Err("this applies to one row: press u to clear the marks")
+    }
 }
 
 pub const OPEN: Binding =
@@ -275,6 +291,7 @@ fn row_link(model: &Model) -> Option<Link> {
 
 /// The object that Delete removes, or why the selected row cannot be deleted.
 fn removable(model: &Model) -> Result<ObjectId, &'static str> {
+    has_no_marks(model)?;
     let target = match model.item().ok_or("no row selected")? {
         Item::Scope { scope, tier: Tier::Tenant, .. } => {
             model.org.clone().map(|org| ObjectId::Scope(org, scope.clone()))

@@ -9,7 +9,7 @@ use bailiwick_policy::condition::RuleTest;
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::model::access_rule::{AccessRule, RuleAction};
 use bailiwick_policy::model::local_limits::LocalLimit;
-use bailiwick_policy::name::{has_words, search_form};
+use bailiwick_policy::name::{has_words, search_form, sort_key};
 use bailiwick_policy::place::Place;
 use bailiwick_policy::report::limit::Limit;
 use bailiwick_rpc::api::{RowsRequest, RuleFilter};
@@ -42,6 +42,7 @@ pub static SCREEN: Screen = Screen {
             .when(has_current),
         Binding::change("remove", "d delete", "Delete", "Delete the rule", remove)
             .when(has_current),
+        super::copy::COPY_TO,
     ],
     filter: Some("any text in a row"),
     age_query: Some(RULES),
@@ -84,7 +85,10 @@ fn rows(model: &Model) -> Vec<WrittenRule> {
 
     // The palette opens this screen with an ID as the filter. Other IDs may contain that one, so
     // the exact match comes first.
-    rules.sort_by_key(|written| written.rule.id.as_str() != filter);
+    rules.sort_by_cached_key(|written| {
+        let id = written.rule.id.as_str();
+        (id != filter, sort_key(id))
+    });
     rules
 }
 
@@ -93,7 +97,7 @@ fn matches_filter(model: &Model, rule: &WrittenRule, filter: &str) -> bool {
     has_words(&text, filter)
 }
 
-fn current(model: &Model) -> Option<Arc<AccessRule>> {
+pub(super) fn current(model: &Model) -> Option<Arc<AccessRule>> {
     rows(model).into_iter().nth(model.cursor(View::Rules).at).map(|written| written.rule)
 }
 

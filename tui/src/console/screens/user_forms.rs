@@ -104,13 +104,11 @@ const APPLICATION_TYPE: FormField = FormField::choice(
     &[("application", ""), ("extension", "")],
 )
 .flag("--type");
-const NEW_ROLES: FormField = FormField::record(
-    "Roles",
-    "Separate roles with commas. Empty gives the default role, if there is one.",
-    || List::Roles,
-)
-.list()
-.flag("--role");
+const NEW_ROLES: FormField =
+    FormField::record("Roles", "Separate roles with commas. Empty means no roles.", || List::Roles)
+        .list()
+        .flag("--role")
+        .or_else("--no-roles");
 const SOURCE: FormField =
     FormField::text("Source", "Optional: where the application comes from.").flag("--source");
 const ROLES: FormField =
@@ -492,25 +490,26 @@ pub fn remove_member(model: &mut Model, user: &str) {
 
 pub fn register_application(model: &mut Model) {
     let title = "Register an application";
-    let note = "Without a role, the application gets the default role, which has broad access.";
+    let note = "The application may do only what its roles and its access group grant.";
     let lines = [
         (APPLICATION_ID, ""),
         (fields::NAME, ""),
         (APPLICATION_TYPE, "application"),
         (NEW_ROLES, ""),
+        (fields::ACCESS_GROUP, ""),
         (fields::KEY_TTL, ""),
         (EXTERNAL_ID, ""),
     ];
 
-    let build = |[id, name, kind, roles, lifetime, external_id]: [FormEntry; 6]| {
+    let build = |[id, name, kind, roles, group, lifetime, external_id]: [FormEntry; 7]| {
         Ok(Subcommand::Application(ApplicationVerb::Create {
             id: id.required()?,
             name: name.text,
             kind: kind.parse(str::parse)?.unwrap_or(ApplicationType::Application),
             roles: roles.list(),
-            no_roles: false,
+            no_roles: roles.text.is_none(),
             scopes: Vec::new(),
-            group: None,
+            group: group.text,
             source: None,
             external: false,
             external_id: external_id.text,

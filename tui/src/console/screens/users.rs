@@ -384,11 +384,8 @@ fn can_manage(model: &Model) -> Result<(), &'static str> {
 }
 
 fn can_manage_one(model: &Model) -> Result<(), &'static str> {
-    if marks::in_effect(model).is_empty() {
-        can_manage(model)
-    } else {
-        Err("this applies to one user: press u to clear the marks")
-    }
+    has_no_marks(model)?;
+    can_manage(model)
 }
 
 fn is_local(model: &Model) -> Result<(), &'static str> {

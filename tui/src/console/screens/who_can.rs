@@ -130,7 +130,7 @@ pub fn open(model: &mut Model) {
     let requested_place = request.as_ref().and_then(place_of_request);
     let place = model.item().and_then(chooser::place_of).or(requested_place);
     let requested_access = request.map(|request| (request.action, request.resource));
-    let access = model.item().and_then(explain::access_of).or(requested_access);
+    let access = explain::selected_access(model).or(requested_access);
     let has_access = access.is_some();
 
     if !is_already_open {

@@ -1,17 +1,11 @@
-//! What can be staged: a command with its description, and for the edit of a bundle the cells that
-//! the command is made of.
+//! What can be staged: a command with its description.
 
-use std::collections::BTreeMap;
-use std::str::FromStr;
 use std::sync::Arc;
 
 use bailiwick_admin::results::object::ObjectRecord;
-use bailiwick_policy::access::Narrow;
-use bailiwick_policy::command::{Command, Verb};
-use bailiwick_policy::ids::{GroupId, ObjectId, Revision, StoreCode, Tick};
+use bailiwick_policy::command::Command;
+use bailiwick_policy::ids::{GroupId, ObjectId, StoreCode};
 use bailiwick_policy::impact::counted;
-use bailiwick_policy::name::Name;
-use bailiwick_policy::report::list::Item;
 use bailiwick_rpc::api::{PreviewReply, encode_command};
 use serde_bytes::ByteBuf;
 
@@ -19,10 +13,8 @@ use super::schedule::Timing;
 use super::{Baseline, Phase, Secret, StagedId};
 use crate::cli::invocation::Invocation;
 use crate::cli::to_words;
-use crate::console::screens::grants::{Sheet, bundle_of, item_of};
-use crate::console::screens::{access_groups, bundles};
-use crate::sentence::{self, Names};
-use crate::show::{fields, object_of};
+use crate::sentence;
+use crate::show::fields;
 
 /// A group's ID and its display name.
 pub type GroupLabel = (GroupId, Arc<str>);
@@ -43,8 +35,6 @@ pub struct Staged {
     pub words: Option<Vec<String>>,
     /// For a command with times, its subcommand and its position among that one's commands.
     pub source: Option<(Invocation, usize)>,
-    /// The edits of a bundle that the command comes from.
-    pub cells: Option<Cells>,
     pub phase: Phase,
     /// Whether the change is proposed instead of made, because the org wants a second person's
     /// approval.
@@ -55,6 +45,8 @@ pub struct Staged {
     /// The secret that comes into force with the change.
     pub secret: Option<Secret>,
     pub baseline: Baseline,
+    /// Warnings for the preview that the cluster cannot derive from the command.
+    pub warnings: Vec<String>,
 }
 
 impl Staged {
@@ -67,13 +59,13 @@ impl Staged {
             group: None,
             words: None,
             source: None,
-            cells: None,
             phase: Phase::Staged,
             propose: false,
             timing: None,
             reason: None,
             secret: None,
             baseline: Baseline::default(),
+            warnings: Vec::new(),
         }
     }
 
@@ -170,39 +162,6 @@ impl Staged {
         self.title = format!("{verb} {}", sentence::object(target, &names.collect()));
     }
 
-    /// Copies what does not derive from the cells from the edit that this one replaces.
-    pub(super) fn inheriting_from(self, earlier: &Self) -> Self {
-        Self {
-            id: earlier.id,
-            propose: earlier.propose,
-            timing: earlier.timing.clone(),
-            reason: earlier.reason.clone(),
-            baseline: earlier.baseline.clone(),
-            ..self
-        }
-    }
-
-    /// Rebases the edits of a bundle on the state that their preview has read. Returns whether
-    /// others had changed the bundle by then.
-    pub fn rebase(&mut self, reply: &PreviewReply) -> bool {
-        let Some(rebased) = self.rebased(reply) else { return false };
-        *self = rebased.inheriting_from(self);
-        true
-    }
-
-    /// The same cell edits on the bundle that a preview has read, if that is a newer version.
-    fn rebased(&self, reply: &PreviewReply) -> Option<Self> {
-        let cells = self.cells.as_ref()?;
-        let change = reply.changes.iter().find(|change| change.id() == self.target)?;
-        let latest = change.before.clone()?;
-        if Some(latest.meta().revision) <= cells.revision() {
-            return None;
-        }
-
-        let bundle = bundle_of(&item_of(latest)?)?;
-        Cells { bundle, ..cells.clone() }.ready()
-    }
-
     /// Whether the edit no longer changes anything. A command line stays as it was entered.
     pub fn is_empty(&self) -> bool {
         let takes_many = matches!(
@@ -210,111 +169,6 @@ impl Staged {
             Command::Allocate { .. } | Command::SetStoresActive { .. } | Command::PutStores { .. }
         );
 
-        match &self.cells {
-            Some(Cells { bundle, name, description, cells }) => {
-                !bundle.is_new && name.is_none() && description.is_none() && cells.is_empty()
-            }
-            None => takes_many && self.words.is_none() && self.stores().next().is_none(),
-        }
-    }
-}
-
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct CellEdit {
-    /// One of the sheet's values.
-    pub to: u8,
-    /// The endpoints that the cell is narrowed to (AG-6). `Some(None)` removes the narrowing, and
-    /// `None` leaves it unchanged.
-    pub narrow: Option<Option<Narrow>>,
-}
-
-/// A bundle that a sheet edits, as it was read last; or a new one, which has nothing yet.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Bundle {
-    pub id: ObjectId,
-    pub name: Arc<str>,
-    pub item: Item,
-    pub is_new: bool,
-}
-
-impl Bundle {
-    pub fn sheet(&self) -> &'static Sheet {
-        match &self.item {
-            Item::Set { .. } => &bundles::SET_SHEET,
-            Item::Control { .. } => &bundles::CONTROL_SHEET,
-            Item::Role { .. } => &bundles::ROLE_SHEET,
-            _group => &access_groups::SHEET,
-        }
-    }
-}
-
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Cells {
-    pub bundle: Bundle,
-    pub name: Option<Name>,
-    pub description: Option<Arc<str>>,
-    /// The cells that change, by the key of their row and their column.
-    pub cells: BTreeMap<(String, u8), CellEdit>,
-}
-
-impl Cells {
-    /// Makes the command. Cells that were set back to their old value are removed, unless their
-    /// narrowing changes too. None if a new bundle's name gives no id.
-    pub fn ready(mut self) -> Option<Staged> {
-        let sheet = self.bundle.sheet();
-        let Bundle { id, item, .. } = &self.bundle;
-        self.cells.retain(|(row, column), cell| {
-            let old_narrow = access_groups::narrowed(item, row, *column);
-            cell.narrow = cell.narrow.take().filter(|narrow| *narrow != old_narrow);
-            cell.narrow.is_some() || cell.to != (sheet.value)(item, row, *column)
-        });
-
-        let org = id.org()?.clone();
-        let command = (sheet.command)(&self, org, self.name.clone(), self.description.clone())?;
-        let names = Names::from([(id.clone(), self.bundle.name.to_string())]);
-        // The edit of a bundle has no dates.
-        let mut ready = Staged::new(sentence::describe(&command, &names, Tick(0)), command);
-
-        if let Some(object) = object_of(item.clone()).filter(|_| !self.bundle.is_new) {
-            ready.baseline.record(object);
-        }
-        Some(Staged { target: Some(id.clone()), cells: Some(self), ..ready })
-    }
-
-    /// The revision that changed the bundle last when it was read.
-    fn revision(&self) -> Option<Revision> {
-        object_of(self.bundle.item.clone()).map(|object| object.meta().revision)
-    }
-
-    /// Whether others have made the same change already, as its preview says. An older state says
-    /// nothing about it.
-    pub fn is_made(&self, reply: &PreviewReply) -> bool {
-        let is_newer = !self.bundle.is_new && self.revision() <= Some(reply.revision);
-        is_newer && reply.rejected.is_none() && reply.changes_total == 0
-    }
-
-    /// The verb and the rows of the command for this edit. `ticked` has the rows with a tick now.
-    /// If ticks are only set or only cleared, the command names no other row, so that it preserves
-    /// concurrent edits of those.
-    pub fn ticks<T: FromStr + Clone + PartialEq>(&self, ticked: &[T]) -> (Verb, Vec<T>) {
-        let added: Vec<T> = self.rows_set_to(1);
-        let removed: Vec<T> = self.rows_set_to(0);
-
-        if !self.bundle.is_new {
-            if removed.is_empty() {
-                return (Verb::Add, added);
-            }
-            if added.is_empty() {
-                return (Verb::Remove, removed);
-            }
-        }
-
-        let kept = ticked.iter().filter(|row| !removed.contains(row)).cloned();
-        (Verb::Set, added.into_iter().chain(kept).collect())
-    }
-
-    fn rows_set_to<T: FromStr>(&self, value: u8) -> Vec<T> {
-        let edits = self.cells.iter().filter(|(_, cell)| cell.to == value);
-        edits.filter_map(|((row, _), _)| row.parse().ok()).collect()
+        takes_many && self.words.is_none() && self.stores().next().is_none()
     }
 }

@@ -13,7 +13,7 @@ pub mod schedule;
 pub mod summary;
 pub mod together;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::mem::discriminant;
 use std::sync::OnceLock;
 
@@ -27,7 +27,7 @@ use serde_bytes::ByteBuf;
 pub use super::widgets::dialog::Risk;
 pub use crate::cli::answer::Secret;
 pub use baseline::Baseline;
-pub use draft::{Bundle, CellEdit, Cells, GroupLabel, Staged};
+pub use draft::{GroupLabel, Staged};
 
 /// Identifies a staged edit for as long as the console runs.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -213,8 +213,7 @@ impl Stage {
         };
 
         for staged in &mut self.edits {
-            let is_new = staged.cells.as_ref().is_some_and(|cells| cells.bundle.is_new);
-            if !is_new && (staged.target.as_ref() == Some(&id) || naming.contains(&staged.id)) {
+            if staged.target.as_ref() == Some(&id) || naming.contains(&staged.id) {
                 staged.baseline.record(object.clone());
             }
         }
@@ -253,47 +252,20 @@ impl Stage {
         })
     }
 
-    pub fn cells(&self, id: &ObjectId) -> Option<&Cells> {
-        self.edits
-            .iter()
-            .filter_map(|staged| staged.cells.as_ref())
-            .find(|cells| cells.bundle.id == *id)
-    }
+    /// Puts a change in the place of an earlier one, whose reason and timing it keeps. Without an
+    /// earlier one, it is added.
+    pub fn replace(&mut self, earlier: Option<StagedId>, new: Staged) -> StagedId {
+        let Some(staged) = earlier.and_then(|id| self.get_mut(id)) else { return self.push(new) };
+        let id = staged.id;
 
-    /// Changes the staged edit of a bundle, as it was read last. An edit that no longer changes
-    /// anything is removed.
-    pub fn edit(
-        &mut self,
-        bundle: &Bundle,
-        change: impl FnOnce(&mut Cells),
-    ) -> Result<(), &'static str> {
-        let bundle = bundle.clone();
-        let mut cells = match self.cells(&bundle.id) {
-            Some(staged) => Cells { bundle, ..staged.clone() },
-            None => Cells { bundle, name: None, description: None, cells: BTreeMap::new() },
-        };
-        change(&mut cells);
-        let new = cells.ready().ok_or(
-            "the name must contain a letter from a to z, because the ID is derived from it",
-        )?;
-
-        let earlier = self
-            .edits
-            .iter_mut()
-            .find(|staged| staged.cells.is_some() && staged.target == new.target);
-        match earlier {
-            Some(staged) if staged.phase.is_under_way() => return Err(UNDER_WAY),
-            Some(staged) => {
-                self.latest = Some(staged.id);
-                *staged = new.inheriting_from(staged);
-            }
-            None => {
-                self.push(new);
-            }
+        // An identical change is left alone, so that it keeps its preview.
+        if staged.command != new.command || staged.title != new.title {
+            let reason = staged.reason.take();
+            *staged =
+                Staged { id, propose: staged.propose, timing: staged.timing.take(), reason, ..new };
+            self.latest = Some(id);
         }
-
-        self.drop_empty();
-        Ok(())
+        id
     }
 
     /// Allocates a group to stores; none makes them inherit. The stores are removed from other

@@ -21,7 +21,7 @@ use serde_bytes::ByteBuf;
 
 use super::together::{self, TOGETHER};
 use super::{
-    Cells, Confirming, Phase, Previewed, Risk, Stage, Staged, StagedId, request, schedule, summary,
+    Confirming, Phase, Previewed, Risk, Stage, Staged, StagedId, request, schedule, summary,
 };
 use crate::api::{CallError, SubmitOutcome};
 use crate::console::effect::{Effect, Effects, Read, Response};
@@ -236,24 +236,15 @@ fn find_previewed<'a>(model: &'a mut Model, command: &ByteBuf) -> Option<&'a mut
 }
 
 /// Moves an edit to the phase that its preview calls for, and opens a confirmation that awaits it.
-fn apply_preview(model: &mut Model, id: StagedId, previewed: Previewed) {
+fn apply_preview(model: &mut Model, id: StagedId, mut previewed: Previewed) {
     let has_overlay = model.overlay.is_some();
     let changes_nothing = abilities::changes_nothing(model);
     let Some(staged) = model.stage.edits.iter_mut().find(|staged| staged.id == id) else { return };
+    previewed.reply.warnings.splice(..0, staged.warnings.clone());
     let reply = &previewed.reply;
 
-    // An open dialog may be about the edit, so the edit is not removed while there is one.
-    if !has_overlay && staged.cells.as_ref().is_some_and(|cells| cells.is_made(reply)) {
-        let title = staged.title();
-        remove(model, id);
-        return model.notify(Tone::Warn, format!("this change has already been made: {title}"));
-    }
-
     staged.name_target(reply);
-    let is_rebased = staged.rebase(reply);
-    if !is_rebased
-        && let Some((message, earlier)) = staged.baseline.compare(reply, &model.stage.own)
-    {
+    if let Some((message, earlier)) = staged.baseline.compare(reply, &model.stage.own) {
         let sent = Box::new(Previewed { reply: earlier, ..previewed });
         let theirs = Some(Ok(Box::new(previewed.reply)));
         staged.phase = Phase::Conflict { message, sent, theirs };
@@ -269,8 +260,6 @@ fn apply_preview(model: &mut Model, id: StagedId, previewed: Previewed) {
             Phase::Staged
         }
         Some((_, body)) => Phase::Refused(body.clone()),
-        // Rebasing has rebuilt the command from the latest bundle, so it needs a new preview.
-        None if is_rebased => Phase::Staged,
         None => Phase::Previewed(Box::new(previewed)),
     };
 
@@ -386,25 +375,8 @@ fn write_effect(sent: &Previewed, reason: Option<String>) -> Effect {
 
 /// Removes an edit that is done or discarded.
 fn remove(model: &mut Model, id: StagedId) {
-    close_sheet_of_new_bundle(model, id);
     keeping_cursor(model, |stage| stage.remove(id));
     leave_if_done(model);
-}
-
-/// Closes the sheet of the bundle that an edit creates, because that bundle is discarded or has
-/// another ID now. Esc then leads to the list of bundles.
-fn close_sheet_of_new_bundle(model: &mut Model, id: StagedId) {
-    let Some(staged) = model.stage.get_mut(id) else { return };
-    let Some(Cells { bundle, .. }) = &staged.cells else { return };
-    if !bundle.is_new || model.grants.open.as_ref() != Some(&bundle.id) {
-        return;
-    }
-
-    let list = bundle.sheet().view;
-    model.grants = Default::default();
-    for view in model.history.iter_mut().filter(|view| **view == View::Grants) {
-        *view = list;
-    }
 }
 
 /// Returns to the screen that Pending was opened from, once nothing is pending any more.
@@ -534,6 +506,10 @@ fn on_committed(model: &mut Model, request: RequestId, commit: Commit) {
     }
     if commit.has_changed && is_latest {
         model.last_commit = can_undo.then_some((commit.revision, title));
+        model.earlier_commits.clear();
+        if let Some(run) = &mut model.stage.run {
+            run.commits.push(model.last_commit.clone());
+        }
     }
     record_commit(&mut model.stage, id, &commit);
 

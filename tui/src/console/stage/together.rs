@@ -48,6 +48,8 @@ pub struct Run {
     /// The last revision up to which only this run has changed anything.
     undisturbed_until: Option<Revision>,
     applied: usize,
+    /// The revision and the title of each change made; none for one that cannot be undone.
+    pub(super) commits: Vec<Option<(Revision, String)>>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -81,6 +83,7 @@ impl Run {
             initial_digests: BTreeMap::new(),
             undisturbed_until: None,
             applied: 0,
+            commits: Vec::new(),
         }
     }
 
@@ -279,7 +282,6 @@ fn check_unchanged(
     let staged = model.stage.edits.iter_mut().find(|staged| staged.id == id);
     let staged = staged.ok_or("a change was discarded")?;
 
-    staged.rebase(reply);
     if let Some((conflict, _)) = staged.baseline.compare(reply, &model.stage.own) {
         return Err(conflict);
     }
@@ -318,9 +320,12 @@ fn finish(model: &mut Model, run: &Run, result: Result<(), String>) {
         model.requests.forget(key);
         model.requests.replies.remove(&key);
     }
-    // An undo would take back only the last batch.
-    if run.applied > 1 {
-        model.last_commit = None;
+    // One key undoes the whole run, or nothing of it.
+    if let [earlier @ .., _last] = run.commits.as_slice() {
+        match earlier.iter().cloned().collect() {
+            Some(earlier) => model.earlier_commits = earlier,
+            None => model.last_commit = None,
+        }
     }
 
     let Err(cause) = result else { return model.notify(Tone::Good, run.progress()) };

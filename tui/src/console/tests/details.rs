@@ -274,31 +274,23 @@ fn a_permission_set_opens_on_its_grants() {
     driver.press("enter");
     assert_shows(&driver, "› Grants");
     assert_shows(&driver, "▾ Member Care");
-    assert_shows(&driver, "┃ Customer PII │ [ · ] · · · ✓");
-    assert_shows(&driver, "Customer Cards │ · · · · ·");
-    driver.press("T");
+    assert_shows(&driver, "┃ Customer PII │ [ ····A ]");
     assert_hides(&driver, "Customer Cards");
-    assert_shows(&driver, "Requests Goodwill Points │ · · · · ✓");
-    driver.press("T enter");
-    assert_shows(&driver, "▸ Administration 0 of 12");
-    assert_hides(&driver, "Requests Goodwill Points");
+
+    driver.press("T /").type_text("cards");
+    assert_shows(&driver, "Customer Cards");
 }
 
 #[test]
 fn editing_a_grant_tree_changes_only_visible_cells() {
     let mut driver = at(world(), View::Sets, "store desk");
-    let staged = |driver: &Driver| -> Vec<(String, u8)> {
-        let open = driver.model.grants.open.as_ref().expect("a set");
-        driver.model.stage.cells(open).iter().flat_map(|set| set.cells.keys().cloned()).collect()
-    };
     driver.press("enter home space");
-    assert_eq!(staged(&driver), [], "a heading has no cells");
-    driver.press("T down | d esc");
-    assert_eq!(staged(&driver), [("Member Care/Customer Profile".to_owned(), 0)]);
-    driver.press("T /").type_text("segments").press("enter space esc");
-    assert_eq!(staged(&driver).first(), Some(&("Insights+/Segments".to_owned(), 0)));
-    driver.press("end");
-    assert_shows(&driver, "▸ Insights+ ± 1 of 4");
+    assert!(driver.staged_rows().is_empty(), "a section has no cells");
+
+    driver.press("| d");
+    assert_eq!(driver.staged_rows(), ["Member Care/Customer Profile"]);
+    driver.press("/").type_text("segments").press("enter space");
+    assert_eq!(driver.staged_rows(), ["Insights+/Segments", "Member Care/Customer Profile"]);
 }
 
 #[test]

@@ -3,7 +3,8 @@
 
 use std::collections::VecDeque;
 
-use bailiwick_policy::ids::{ObjectId, Tick};
+use bailiwick_policy::ids::Tick;
+use bailiwick_policy::matrix_cells::Column;
 use bailiwick_rpc::api::{OutcomeReply, SubmitRequest, WhoAmI};
 use bailiwick_rpc::call::{OutcomeRequest, WhoAmIRequest};
 use crossterm::event::{Event, KeyCode, KeyEvent, KeyModifiers};
@@ -12,7 +13,7 @@ use ratatui::Terminal;
 use ratatui::backend::TestBackend;
 
 use super::world::{ORG, WALL_MS, retailer};
-use crate::api::{Api, CallError, Health, SubmitOutcome};
+use crate::api::{Api, CallError, Health, SubmitOutcome, Target};
 use crate::cli::answer::{answer, run_confirmed};
 use crate::cli::invocation::{Invocation, Parsed};
 use crate::console::effect::{Effect, Msg, Read, Response};
@@ -30,7 +31,6 @@ use crate::testing::Fake;
 pub const GROUPS: QueryKey = QueryKey::Rows(View::Groups, 0);
 pub const STORES: QueryKey = QueryKey::Rows(View::Allocate, 0);
 pub const SHEET: QueryKey = QueryKey::Data(View::Grants, 0);
-pub const RESOURCES: QueryKey = QueryKey::Rows(View::Grants, 0);
 pub const ENDPOINTS: QueryKey = QueryKey::Rows(View::Endpoints, 0);
 
 /// A console and its cluster. The driver carries all messages between them.
@@ -58,13 +58,15 @@ pub fn now<T>(call: impl Future<Output = T>) -> Option<T> {
     call.now_or_never()
 }
 
+/// The connection that the consoles of tests start with.
+pub fn target() -> Target {
+    Target { org: ORG.parse().ok(), environment: "dev".to_owned(), ..Target::default() }
+}
+
 impl Driver {
     pub fn new(world: Fake, read_only: bool) -> Self {
-        let org = ORG.parse().ok();
         let model = Model::new(
-            org,
-            "dev",
-            read_only,
+            Target { read_only, ..target() },
             Theme::new(ThemeName::Default, Background::Dark),
             Keymap::default(),
         );
@@ -182,17 +184,25 @@ impl Driver {
         panic!("the console never rests");
     }
 
+    /// The cluster that the console is connected to: `world`, unless it has switched.
+    fn api(&self) -> &dyn Api {
+        match &self.model.connections.current {
+            Some(connection) => &*connection.api,
+            None => &self.world,
+        }
+    }
+
     /// The cluster's answer to a read; none if it waits for something to happen.
     pub fn answer(&self, read: &Read) -> Option<Result<Response, CallError>> {
         match read {
             Read::Answer(asking) => {
                 assert_shown_truthfully(&asking.command);
-                now(answer(&self.world, asking)).map(|answer| answer.map(Response::Answer))
+                now(answer(self.api(), asking)).map(|answer| answer.map(Response::Answer))
             }
-            Read::WhoAmI => now(self.world.call(WhoAmIRequest::new())).map(|who| {
+            Read::WhoAmI => now(self.api().call(WhoAmIRequest::new())).map(|who| {
                 who.map(|who| Response::WhoAmI(WhoAmI { now: self.cluster_clock, ..who }))
             }),
-            read => now(request(&self.world, read.clone())),
+            read => now(request(self.api(), read.clone())),
         }
     }
 
@@ -212,7 +222,7 @@ impl Driver {
                     Some(written) => written,
                     None => {
                         self.sent.push(request.clone());
-                        now(self.world.submit(request)).expect("it answers at once")
+                        now(self.api().submit(request)).expect("it answers at once")
                     }
                 };
                 self.send(Msg::Written { id, written });
@@ -220,7 +230,7 @@ impl Driver {
             }
             Effect::AskOutcome { id, .. } => {
                 let result =
-                    now(self.world.call(OutcomeRequest::new(id))).expect("it answers at once");
+                    now(self.api().call(OutcomeRequest::new(id))).expect("it answers at once");
                 self.send(Msg::Clock { mono_ms: self.now_ms, wall_ms: WALL_MS });
                 let known = matches!(result, Ok(OutcomeReply::Known(_)));
                 let effects = update(&mut self.model, Msg::Outcome { id, result });
@@ -233,7 +243,7 @@ impl Driver {
                 let told = std::cell::RefCell::new(Vec::new());
                 let emit = |line| told.borrow_mut().push(Msg::Progress(line));
                 let on_batch = |applied| told.borrow_mut().push(Msg::Batches(applied));
-                let ended = now(run_confirmed(&self.world, &asking, emit, &on_batch))
+                let ended = now(run_confirmed(self.api(), &asking, emit, &on_batch))
                     .expect("it answers at once");
                 told.into_inner().into_iter().for_each(|msg| self.send(msg));
                 self.send(Msg::Ended(ended.map_err(|trouble| trouble.to_string())));
@@ -283,10 +293,15 @@ impl Driver {
 
     /// The group whose matrix is open.
     pub fn sheet(&self) -> Option<String> {
-        match &self.model.grants.open {
-            Some(ObjectId::Group(_, group)) => Some(group.to_string()),
+        match &self.model.matrices.grants.open {
+            Some(Column::Group(group)) => Some(group.to_string()),
             _ => None,
         }
+    }
+
+    /// The rows of the staged cells.
+    pub fn staged_rows(&self) -> Vec<String> {
+        self.model.matrices.draft.changes().map(|(_, row, _)| row.to_string()).collect()
     }
 
     /// What the screen shows.

@@ -116,7 +116,7 @@ fn home_shows_its_lists_at_every_size_and_its_charts_where_they_fit() {
     change_the_south(&world);
     let mut driver = console(world, (160, 45));
     let lists = ["Needs attention", "Awaiting approval", "Expires soon", "Recent changes"];
-    let charts = ["Stores per access group", "Users by type", "Checks", "Denials", "POS ★", "█"];
+    let charts = ["Stores per access group", "Checks", "Denials", "POS ★", "█"];
     assert_shows(&driver, &lists);
     assert_shows(&driver, &charts);
     assert_shows(

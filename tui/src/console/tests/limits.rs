@@ -51,7 +51,7 @@ fn a_limit_is_edited_in_its_cell() {
 fn an_action_table_limit_can_be_raised_for_a_zone_but_not_lowered() {
     let table = include_bytes!("../../../../tests/data/refund-table.yaml");
     let mut driver = with_policy(table);
-    driver.press("5 tab f").type_text("coast").press("enter").type_text("40").press("enter");
+    driver.press("5 backtab f").type_text("coast").press("enter").type_text("40").press("enter");
     assert_shows(&driver, &["a row of an action table permits more"], &[]);
 
     driver.press("ctrl-u").type_text("75").press("enter");
@@ -62,7 +62,7 @@ fn an_action_table_limit_can_be_raised_for_a_zone_but_not_lowered() {
 #[test]
 fn each_place_shows_the_limits_that_apply_there() {
     let mut driver = with_policy(include_bytes!("../../../../examples/refunds.yaml"));
-    driver.press("5 tab");
+    driver.press("5 backtab");
     assert_shows(
         &driver,
         &[

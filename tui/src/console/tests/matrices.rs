@@ -26,9 +26,9 @@ const WINDOW: QueryKey = QueryKey::Data(View::GroupMatrix, 0);
 const MATRICES: [&str; 10] = [
     "5",
     "5 ~",
+    "5 tab",
     "5 tab tab",
-    "5 tab tab tab",
-    "5 tab tab tab ~",
+    "5 tab tab ~",
     ":matrix-controls",
     ":matrix-controls ~",
     ":matrix-roles",
@@ -36,7 +36,7 @@ const MATRICES: [&str; 10] = [
     ":matrix-roles ~ ~",
 ];
 
-fn opened(world: Fake, keys: &str) -> Driver {
+pub(super) fn opened(world: Fake, keys: &str) -> Driver {
     let mut driver = Driver::over(world);
     driver.size(120, 24);
     driver.press(keys);
@@ -55,21 +55,21 @@ fn text(driver: &Driver) -> String {
 }
 
 #[track_caller]
-fn assert_shows(driver: &Driver, expected: &str) {
+pub(super) fn assert_shows(driver: &Driver, expected: &str) {
     assert!(text(driver).contains(expected), "no `{expected}`:\n{}", driver.screen());
 }
 
 #[track_caller]
-fn assert_hides(driver: &Driver, unexpected: &str) {
+pub(super) fn assert_hides(driver: &Driver, unexpected: &str) {
     assert!(!text(driver).contains(unexpected), "`{unexpected}`:\n{}", driver.screen());
 }
 
-fn titles(driver: &Driver) -> Vec<&str> {
+pub(super) fn titles(driver: &Driver) -> Vec<&str> {
     driver.model.stage.edits.iter().map(|staged| staged.title.as_str()).collect()
 }
 
 /// Previews the selected pending change and sends it.
-fn apply(driver: &mut Driver) {
+pub(super) fn apply(driver: &mut Driver) {
     driver.press("p");
     let mut effects = Vec::new();
     let staged = pipeline::current(&driver.model).expect("a pending change").id;
@@ -79,11 +79,11 @@ fn apply(driver: &mut Driver) {
     driver.seconds(1);
 }
 
-fn levels(world: &Fake, group: &str, resource: &str) -> Levels {
+pub(super) fn levels(world: &Fake, group: &str, resource: &str) -> Levels {
     world.org(ORG).groups.get(group).expect("a group").levels(&id(resource), Class::Data)
 }
 
-fn edit_group(world: &Fake, group: &str, grant: Grant) {
+pub(super) fn edit_group(world: &Fake, group: &str, grant: Grant) {
     world.given(Command::EditGroup {
         org: id(ORG),
         group: group.into(),
@@ -94,7 +94,7 @@ fn edit_group(world: &Fake, group: &str, grant: Grant) {
     });
 }
 
-fn grant(resource: &str, levels: Levels) -> Grant {
+pub(super) fn grant(resource: &str, levels: Levels) -> Grant {
     Grant::whole(id(resource), Class::Data, levels)
 }
 
@@ -134,7 +134,7 @@ fn every_matrix_is_drawn_and_explained_at_every_size() {
     let world = staffed();
     for keys in MATRICES {
         let mut driver = opened(world.copy(), keys);
-        if keys == "5 tab tab tab ~" {
+        if keys == "5 tab tab ~" {
             // Enter would unfold a module instead of explaining it.
             driver.press("Z");
         }
@@ -268,7 +268,7 @@ fn a_cell_explanation_shows_access_place_expiry_and_source() {
         sets: vec![Assign { bounds, ..Assign::new("store-desk").at(vec![id("store:north-4")]) }],
         permissions: Vec::new(),
     });
-    let mut driver = opened(world, "5 tab tab tab % ~");
+    let mut driver = opened(world, "5 tab tab % ~");
     select(&mut driver, "tess", "Customer Profile").press("down enter");
     for fact in [
         "Access View, Edit",
@@ -293,7 +293,7 @@ fn the_explanation_of_a_group_cell_has_its_last_use() {
 
 #[test]
 fn a_matrix_is_limited_to_a_place() {
-    let mut driver = opened(staffed(), "5 tab tab tab");
+    let mut driver = opened(staffed(), "5 tab tab");
     assert_shows(&driver, "Mia Hart");
     driver.press("f").type_text("south").press("enter");
     assert_shows(&driver, "at South and London");
@@ -313,14 +313,14 @@ fn a_matrix_is_limited_to_a_store_by_its_code() {
 
 #[test]
 fn a_set_that_a_user_lacks_is_described_as_not_assigned() {
-    let driver = opened(staffed(), "5 tab tab tab down");
+    let driver = opened(staffed(), "5 tab tab down");
     assert_shows(&driver, "Not assigned");
     assert_hides(&driver, "No access");
 }
 
 #[test]
 fn a_sparse_matrix_shows_empty_rows_only_when_filtered_or_toggled() {
-    let mut driver = opened(staffed(), "5 tab tab");
+    let mut driver = opened(staffed(), "5 tab");
     assert_shows(&driver, "Customer Profile");
     assert_hides(&driver, "Customer Cards │");
 
@@ -404,7 +404,6 @@ fn cells_are_unstaged_singly_or_with_their_pending_change() {
     assert_shows(&driver, "± 4 cells staged");
     driver.press("u up b");
     assert_eq!(titles(&driver), ["Change 2 grants of Pop-up"]);
-    assert!(matches!(driver.model.stage.edits[0].command, Command::EditGroup { .. }));
     driver.press("p d 5");
     assert_hides(&driver, "±");
     driver.press("d U");
@@ -415,9 +414,7 @@ fn cells_are_unstaged_singly_or_with_their_pending_change() {
 fn built_in_and_derived_cells_say_why_they_cannot_be_edited() {
     let mut driver = opened(staffed(), "5 space");
     assert_shows(&driver, "change: built-in groups are read-only");
-    driver.press("$ down . down space");
-    assert_shows(&driver, "change: endpoints follow from their resource");
-    driver.press("tab tab tab ~ end space");
+    driver.press("tab tab ~ end space");
     assert_shows(&driver, "change: effective rights follow from the assigned sets");
     assert!(titles(&driver).is_empty());
 }
@@ -435,30 +432,61 @@ fn a_colleagues_change_to_another_cell_is_kept() {
 }
 
 #[test]
-fn a_concurrent_change_to_a_staged_cell_is_a_conflict_even_when_frozen() {
-    for keys in ["r", "F r"] {
-        let mut driver = opened(retailer(), "5");
-        select(&mut driver, "Pop-up", "=Coupon").press(keys);
+fn the_node_refuses_a_staged_cell_that_has_changed_until_it_is_overwritten() {
+    let mut driver = opened(retailer(), "5");
+    select(&mut driver, "Pop-up", "=Coupon").press("F r");
+    edit_group(&driver.world, "pop-up", grant("Coupon", Levels::W));
+    driver.press("p enter");
+    assert_shows(&driver, "Press m to overwrite them all");
+    assert!(driver.sent.is_empty());
+
+    driver.press("m");
+    apply(&mut driver);
+    assert_eq!(levels(&driver.world, "pop-up", "Coupon"), Levels::R);
+}
+
+#[test]
+fn a_conflict_shows_both_values_and_is_kept_or_overwritten() {
+    for (keys, expected) in
+        [("", Levels::W), ("u", Levels::W), ("o", Levels::R), ("+ o", Levels::R)]
+    {
+        let mut driver = opened(retailer(), "5 |");
+        driver.type_text("Pop-up").press("enter down r up r");
         edit_group(&driver.world, "pop-up", grant("Coupon", Levels::W));
-        let revision = driver.world.revision();
-        driver.press("p");
-        let [title] = titles(&driver)[..] else { panic!("{}", driver.screen()) };
-        assert!(title.contains(", overwriting Pop-up × Coupon (set by "), "{title}");
-        assert!(title.ends_with(&format!(" in r{revision})")), "{title}");
-        let phase = driver.model.stage.edits.first().map(|staged| &staged.phase);
-        assert!(
-            matches!(phase, Some(crate::console::stage::Phase::Conflict { .. })),
-            "{}",
-            driver.screen()
-        );
-        driver.press("5");
-        assert_shows(&driver, "[▲R· ]");
+        driver.wake();
+        driver.seconds(1);
+        assert_shows(&driver, "[ ▲R· ]");
+        assert_shows(&driver, "Access Write\nStaged Read, in conflict");
+
+        apply(driver.press(keys));
+        assert_eq!(levels(&driver.world, "pop-up", "Coupon"), expected, "{keys}");
+        assert_eq!(levels(&driver.world, "pop-up", "Customer"), Levels::R);
     }
 }
 
 #[test]
+fn two_bundles_are_compared_side_by_side() {
+    let mut driver = opened(retailer(), "4 end enter c");
+    driver.type_text("pop").press("enter end right r");
+    assert_shows(&driver, "Self-checkout Pop-up");
+    assert_eq!(titles(&driver), ["Set Transaction (Data) to Read in Pop-up"]);
+}
+
+#[test]
+fn a_new_group_keeps_its_cells_when_it_is_renamed_and_cannot_take_a_name_in_use() {
+    let mut driver = opened(retailer(), "4 n");
+    driver.type_text("Pop-up").press("enter enter w p");
+    assert_shows(&driver, "rejected");
+
+    driver.press("esc e").type_text("Night").press("enter enter");
+    apply(&mut driver);
+    assert_eq!(levels(&driver.world, "night", "Coupon"), Levels::W);
+    assert_eq!(driver.model.view, View::Groups);
+}
+
+#[test]
 fn an_edit_of_one_action_of_a_set_merges_with_a_concurrent_edit() {
-    let mut driver = opened(staffed(), "5 tab tab");
+    let mut driver = opened(staffed(), "5 tab");
     select(&mut driver, "Store desk", "Customer Profile").press("down e right right space");
     assert_shows(&driver, "[· Edit]");
     assert_eq!(titles(&driver), ["Set Customer Profile to View in Store desk"]);
@@ -470,7 +498,8 @@ fn an_edit_of_one_action_of_a_set_merges_with_a_concurrent_edit() {
         description: None,
         grants: vec![ModuleGrant { module: module(), actions: id("VCE") }],
     });
-    driver.press("p").seconds(2);
+    driver.wake();
+    driver.seconds(2);
     apply(&mut driver);
     let expected = [ModuleGrant { module: module(), actions: id("VC") }];
     assert_eq!(**driver.world.org(ORG).sets["store-desk"].grants, expected);
@@ -492,14 +521,14 @@ fn cells_in_flight_cannot_be_edited() {
 const EDITS: [[&str; 5]; 9] = [
     ["5", "Pop-up", "=Points", "space", "Set Points (Data) to Read in Pop-up"],
     [
-        "5 tab tab",
+        "5 tab",
         "Store desk",
         "Customer Profile",
         "down d",
         "Remove Customer Profile from Store desk",
     ],
-    ["5 tab tab tab", "Store desk", "mia", "space", "Take Store desk away from Mia Hart"],
-    ["5 tab tab tab", "Store desk", "tess", "space", "Give Tess Lowe Store desk at store:north-4"],
+    ["5 tab tab", "Store desk", "mia", "space", "Take Store desk away from Mia Hart"],
+    ["5 tab tab", "Store desk", "tess", "space", "Give Tess Lowe Store desk"],
     [":matrix-controls", "=orders", "=notes.mine", "down space", "Add notes.mine to Orders"],
     [":matrix-controls ~", "pickers", "=orders", "space", "Take Orders away from Pickers"],
     [":matrix-controls ~", "pickers", "=ORDERS_EDITOR", "space", "Give Pickers "],
@@ -528,7 +557,7 @@ fn edited_objects(world: &Fake) -> Vec<Object> {
 }
 
 #[test]
-fn one_change_across_all_matrices_equals_the_specific_commands() {
+fn one_change_across_all_matrices_equals_separate_changes() {
     let original = staffed();
     let (mut separate, mut together) = (original.copy(), Driver::over(original.copy()));
     for [keys, column, row, edit, title] in EDITS {
@@ -540,7 +569,6 @@ fn one_change_across_all_matrices_equals_the_specific_commands() {
             titles(&driver),
             driver.screen()
         );
-        assert!(!matches!(driver.model.stage.edits[0].command, Command::Apply { .. }));
         apply(&mut driver);
         separate = driver.world;
 
@@ -559,7 +587,7 @@ fn one_change_across_all_matrices_equals_the_specific_commands() {
 
 #[test]
 fn a_matrix_limited_to_a_place_can_assign_a_set_but_not_remove_it() {
-    let mut driver = opened(staffed(), "5 tab tab tab % f");
+    let mut driver = opened(staffed(), "5 tab tab % f");
     driver.type_text("north").press("enter");
     select(&mut driver, "mia,ravi", "Store desk").press("space");
     assert_shows(&driver, "remove the limit to a place first");
@@ -568,8 +596,8 @@ fn a_matrix_limited_to_a_place_can_assign_a_set_but_not_remove_it() {
 }
 
 #[test]
-fn only_an_owner_stages_several_objects_as_one_change() {
-    for (user, changes) in [("ines", 1), ("ravi", 2)] {
+fn owners_and_admins_stage_several_objects_as_one_change() {
+    for user in ["ines", "ravi"] {
         let world = staffed();
         world.given(Command::AssignSets {
             org: id(ORG),
@@ -584,12 +612,9 @@ fn only_an_owner_stages_several_objects_as_one_change() {
             kind: CredentialKind::User { org: id(ORG), user: id(user) },
             secret: Secret::TokenHash([42; 32]),
         });
-        let mut driver = opened(world.acting_as(id("editor")), "5 tab tab tab %");
+        let mut driver = opened(world.acting_as(id("editor")), "5 tab tab %");
         select(&mut driver, "mia,tess", "Store desk").press("space right space");
-        assert_eq!(titles(&driver).len(), changes, "{}", driver.screen());
-        for _ in 0..changes {
-            apply(&mut driver);
-        }
+        apply(&mut driver);
         let org = driver.world.org(ORG);
         assert_eq!(["mia", "tess"].map(|user| org.users[user].more().sets.len()), [0, 1]);
         assert!(titles(&driver).is_empty());
@@ -643,7 +668,7 @@ fn an_admin_is_not_offered_cells_that_would_be_refused() {
         kind: CredentialKind::User { org: id(ORG), user: id("ravi") },
         secret: Secret::TokenHash([42; 32]),
     });
-    let mut driver = opened(world.acting_as(id("editor")), "5 tab tab tab %");
+    let mut driver = opened(world.acting_as(id("editor")), "5 tab tab %");
     select(&mut driver, "ravi,tess", "Data Import").press("space");
     assert_shows(&driver, "only owners can change admins and owners");
     driver.press("right space");
@@ -664,7 +689,7 @@ fn keys_typed_ahead_wait_until_the_preview_has_all_staged_cells() {
 
 #[test]
 fn users_are_rows_until_the_matrix_is_transposed() {
-    let mut driver = opened(staffed(), "5 tab tab tab B down");
+    let mut driver = opened(staffed(), "5 tab tab B down");
     assert_shows(&driver, "row 2 of 4 · column 1 of 18");
     driver.press("%");
     assert_shows(&driver, "row 1 of 18 · column 2 of 4");

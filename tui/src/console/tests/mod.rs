@@ -17,6 +17,7 @@ mod import_wizard;
 mod labels;
 mod limits;
 mod matrices;
+mod matrix_import;
 mod names;
 mod pasting;
 mod people;

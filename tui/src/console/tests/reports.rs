@@ -7,7 +7,7 @@ use bailiwick_policy::ids::{CredentialId, ObjectId, OrgCode, Revision};
 use bailiwick_policy::object::{CredentialKind, Secret};
 use bailiwick_rpc::api::{ApiError, decode_command};
 
-use super::driver::{Driver, ENDPOINTS, STORES, event_of};
+use super::driver::{Driver, STORES, event_of};
 use super::records::staffed;
 use super::screens::{SIZES, narrowed};
 use super::world::{ORG, bare, retailer};
@@ -337,84 +337,65 @@ fn the_denials_screen_names_unresponsive_nodes() {
 
 #[test]
 fn ag_6_narrowing_a_cell_to_endpoints_survives_a_level_change_and_can_be_removed() {
-    let mut driver = Driver::settled();
-    driver
-        .press("4 /")
-        .type_text("self")
-        .press("enter enter /")
-        .type_text("coupon")
-        .press("enter enter");
-    assert_eq!(driver.model.view, View::Endpoints);
-    // The resource has endpoints of both classes; Data's first is marked.
-    let data = driver.model.rows(ENDPOINTS).iter().position(|row| matches!(row, bailiwick_policy::report::list::Item::Endpoint { endpoint } if endpoint.class == Class::Data));
-    for _ in 0..data.expect("an endpoint of Data") {
-        driver.press("down");
-    }
-    driver.press("space O");
-    assert!(driver.screen().contains("Data: Read+Write, only"), "{}", driver.screen());
-    driver.press("p");
-    apply(&mut driver);
     let narrow =
         |driver: &Driver| cell(driver, "self-checkout", "Coupon").and_then(|cell| cell.narrow);
+    let mut driver = Driver::settled();
+    driver.press("4 end enter enter down down space O p");
+    apply(&mut driver);
     assert!(matches!(narrow(&driver), Some(Narrow::Only(endpoints)) if endpoints.len() == 1));
-    driver.press("esc");
-    assert!(
-        driver.screen().contains("Coupon (Data): Read+Write, only 1 of 2 endpoints"),
-        "{}",
-        driver.screen()
-    );
+
+    driver.press("home");
+    let screen = driver.screen();
+    assert!(screen.contains("limited to 1 of 2 endpoints"), "{screen}");
+    assert!(screen.contains("excludes future endpoints"), "{screen}");
+
+    driver.press("E p");
+    apply(&mut driver);
+    assert!(matches!(narrow(&driver), Some(Narrow::Except(endpoints)) if endpoints.len() == 1));
+
     // Another level keeps the narrowing.
-    driver.press("left r p");
+    driver.press("r p");
     apply(&mut driver);
     assert_eq!(
         cell(&driver, "self-checkout", "Coupon").map(|cell| (cell.levels, cell.narrow.is_some())),
         Some((Levels::R, true))
     );
-    driver.press("enter home");
-    for _ in 0..data.expect("an endpoint of Data") {
-        driver.press("down");
-    }
-    driver.press("b p");
+
+    driver.press("* p");
     apply(&mut driver);
     assert_eq!(narrow(&driver), None, "{}", driver.screen());
 }
 
 #[test]
-fn ag_6_a_cell_that_grants_nothing_cannot_be_narrowed() {
-    let mut driver = Driver::settled();
-    driver
-        .press("4 /")
-        .type_text("self")
-        .press("enter enter /")
-        .type_text("otp")
-        .press("enter enter space b");
-    assert!(driver.model.stage.edits.is_empty());
-    assert!(driver.screen().contains("grants nothing"), "{}", driver.screen());
+fn ag_6_an_endpoint_is_granted_alone_or_excluded_from_a_staged_level() {
+    for (keys, permitted) in [("down space", [true, false]), ("b down d", [false, true])] {
+        let mut driver = Driver::settled();
+        driver
+            .press("4 end enter /")
+            .type_text("points")
+            .press("enter enter")
+            .press(keys)
+            .press("p");
+        apply(&mut driver);
+
+        let org = driver.world.org(ORG);
+        let grant = cell(&driver, "self-checkout", "Points").expect("a grant");
+        let endpoints = org.endpoints.values().filter(|it| it.template.contains("/points/"));
+        let permits =
+            endpoints.map(|it| grant.levels.intersects(it.needed()) && grant.admits(&it.id));
+        assert_eq!(Vec::from_iter(permits), permitted, "{keys}");
+    }
 }
 
 #[test]
-fn ag_6_endpoint_exclusions_accumulate_until_the_cell_grants_nothing() {
+fn ag_6_endpoint_exclusions_accumulate() {
     let mut driver = Driver::settled();
-    driver
-        .press("4 /")
-        .type_text("self")
-        .press("enter enter /")
-        .type_text("customer")
-        .press("enter enter");
-    let edit = |driver: &Driver| {
-        let cells = driver.model.stage.edits.first().and_then(|staged| staged.cells.as_ref());
-        cells
-            .and_then(|cells| cells.cells.values().next())
-            .map(|cell| (cell.to, cell.narrow.clone()))
-    };
-    driver.press("E down E");
-    assert!(
-        matches!(edit(&driver), Some((_, Some(Some(Narrow::Except(out))))) if out.len() == 2),
-        "{}",
-        driver.screen()
-    );
-    driver.press("O E");
-    assert_eq!(edit(&driver), Some((0, None)), "nothing is left of it: {}", driver.screen());
+    for keys in ["4 end enter enter down d p", "down d p"] {
+        driver.press(keys);
+        apply(&mut driver);
+    }
+    let narrow = cell(&driver, "self-checkout", "Coupon").and_then(|cell| cell.narrow);
+    assert!(matches!(narrow, Some(Narrow::Except(out)) if out.len() == 2), "{}", driver.screen());
 }
 
 #[test]
@@ -851,7 +832,8 @@ fn an_empty_cluster_offers_to_create_an_org_and_then_lists_the_first_steps() {
     assert_eq!(driver.model.org.as_ref().map(|org| org.as_str()), Some("acme"));
     driver.press("1");
     let screen = driver.screen();
-    let steps = ["Import your stores", "Import your staff", "Add a first rule"];
+    let steps =
+        ["Import your endpoints", "Import your stores", "Import your staff", "Add a first rule"];
     let places: Vec<_> = steps.iter().map(|step| screen.find(step)).collect();
     assert!(places.iter().all(Option::is_some) && places.is_sorted(), "{screen}");
 }

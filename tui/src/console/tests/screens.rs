@@ -1,6 +1,6 @@
 //! Each screen as text: with data at four sizes; empty, loading, disconnected and failed at 80×24.
 
-use super::driver::{Driver, ENDPOINTS, GROUPS, RESOURCES, SHEET, STORES};
+use super::driver::{Driver, ENDPOINTS, GROUPS, SHEET, STORES};
 use super::world::{ORG, bare, retailer};
 use crate::api::CallError;
 use crate::console::query::QueryKey;
@@ -40,14 +40,14 @@ const WAYS: [Way; 12] = [
     Way {
         name: "matrix",
         go: |d| {
-            d.press("4 end enter down w right b");
+            d.press("4 end enter down w up enter down space");
         },
-        slots: &[SHEET, RESOURCES],
+        slots: &[SHEET],
     },
     Way {
         name: "endpoints",
         go: |d| {
-            d.press("4 end enter enter");
+            d.press(":resources enter");
         },
         slots: &[ENDPOINTS],
     },
@@ -99,7 +99,7 @@ const WAYS: [Way; 12] = [
         go: |d| {
             narrowed(d);
         },
-        slots: &[SHEET, RESOURCES],
+        slots: &[SHEET],
     },
 ];
 
@@ -190,7 +190,7 @@ fn loading_screens_match_their_snapshots() {
             "groups" => &["4"],
             "allocate" => &["2"],
             "matrix" => &["4", "enter"],
-            "endpoints" => &["4", "enter", "enter"],
+            "endpoints" => &[":", "r", "e", "s", "o", "u", "enter", "enter"],
             "cluster" => &["8"],
             _ => &[],
         };
@@ -371,9 +371,9 @@ fn multi_step_states_match_their_snapshots() {
         ("new-credential", |d| {
             d.press(":credentials n");
         }),
-        ("endpoints-marked", |d| {
+        ("endpoint-rows", |d| {
             narrowed(d);
-            d.press("/").type_text("coupon").press("enter enter space space");
+            d.press("/").type_text("coupon").press("enter enter down space");
         }),
         ("store", |d| {
             d.press("2 enter");

@@ -6,6 +6,7 @@ use super::driver::{Driver, STORES};
 use super::home::busy;
 use super::reports::apply;
 use super::who_can::assert_shows;
+use super::world::ORG;
 use crate::console::effect::Msg;
 use crate::console::model::Tone;
 use crate::console::screen::{Focus, View};
@@ -114,6 +115,7 @@ fn the_palette_finds_screens_by_their_current_and_released_names() {
         (":access-groups", View::Groups),
         (":places", View::Tree),
         (":resources", View::Resources),
+        (":endpoints", View::Endpoints),
         (":allocate", View::Allocate),
         (":stores", View::Allocate),
         (":tills", View::Tills),
@@ -170,6 +172,38 @@ fn the_palette_finds_objects_of_every_kind() {
         driver.press("8 :").type_text(text).press("enter");
         assert_eq!(driver.model.view, view, "{text}: {}", driver.screen());
     }
+}
+
+#[test]
+fn the_palette_omits_unused_built_in_roles() {
+    let mut driver = Driver::settled();
+    assert_shows(driver.press(":roles B"), &["CS Agent"], &[]);
+    assert_shows(driver.press("1 :").type_text("cs agent"), &[], &["CS Agent"]);
+}
+
+#[test]
+fn with_marks_no_action_changes_the_unmarked_row_under_the_cursor() {
+    for (screen, keys) in [(":stores", "e d # L"), (":users", "e d"), (":endpoints", "e d")] {
+        let mut driver = Driver::over(busy());
+        driver.press(screen).press("space");
+
+        for key in keys.split(' ') {
+            assert_shows(driver.press(key), &["press u to clear the marks"], &[]);
+            assert!(driver.model.overlay.is_none() && driver.model.stage.edits.is_empty(), "{key}");
+        }
+    }
+}
+
+#[test]
+fn an_application_is_registered_with_an_access_group_and_no_role() {
+    let mut driver = Driver::settled();
+    driver.press("3 tab tab n").type_text("erp").press("enter enter enter enter");
+    apply(driver.type_text("pop-up").press("enter enter"));
+
+    let org = driver.world.org(ORG);
+    let application = org.applications.get("erp").expect("the application");
+    assert!(application.roles.is_empty());
+    assert_eq!(application.group, "pop-up".parse().ok());
 }
 
 #[test]

@@ -125,7 +125,7 @@ fn a_long_org_name_is_truncated_to_keep_the_header_badges_visible() {
         let org = driver.model.org_record.as_mut().map(Arc::make_mut).expect("the org");
         org.name = "The Harbour and Vale Company of Grocers and Merchants".parse().expect("a name");
         org.active = false;
-        (driver.model.environment, driver.model.read_only) = ("eu-prod".to_owned(), true);
+        (driver.model.target.environment, driver.model.read_only) = ("eu-prod".to_owned(), true);
         let mut terminal =
             Terminal::new(TestBackend::new(columns, 20)).expect("a screen in memory");
         let buffer =

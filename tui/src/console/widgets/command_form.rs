@@ -90,6 +90,7 @@ impl Form {
         let mut positional = Vec::new();
         for (entry, (field, initial)) in self.entries().zip(&self.lines) {
             let values = entry.shown_values(initial);
+            words.extend(field.flag_if_empty.filter(|_| values.is_empty()).map(str::to_owned));
             match field.argument {
                 Argument::Positional => positional.extend(values),
                 Argument::Flag(flag) => {

@@ -24,10 +24,7 @@ pub enum Overlay {
     Help {
         scroll: usize,
     },
-    Palette {
-        input: TextInput,
-        cursor: usize,
-    },
+    Palette(palette::Palette),
     Picker(Picker),
     Form(Box<Form>),
     Confirm(Box<Confirm>),
@@ -42,7 +39,7 @@ pub fn queries(model: &Model) -> Vec<Query> {
     match &model.overlay {
         Some(Overlay::Picker(picker)) => picker.queries(model),
         Some(Overlay::Form(form)) => form::queries(model, form),
-        Some(Overlay::Palette { input, .. }) => palette::queries(model, input.value().trim()),
+        Some(Overlay::Palette(open)) => palette::queries(model, open),
         _ => Vec::new(),
     }
 }
@@ -61,7 +58,7 @@ pub fn on_key(model: &mut Model, key: &KeyEvent, effects: &mut Effects) {
         }
         _ if key.code == KeyCode::Esc => None,
         Overlay::Help { scroll } => help::on_key(model, scroll, key, effects),
-        Overlay::Palette { input, cursor } => palette::on_key(model, input, cursor, key, effects),
+        Overlay::Palette(open) => palette::on_key(model, open, key, effects),
         Overlay::Picker(picker) => picker::on_key(model, picker, key),
         Overlay::Form(form) => form::on_key(model, form, key, effects),
         Overlay::Confirm(confirm) => confirm::on_key(model, confirm, key, effects),
@@ -77,9 +74,9 @@ pub fn on_key(model: &mut Model, key: &KeyEvent, effects: &mut Effects) {
 /// typed and can't be pasted. Returns false if the line has no room for it.
 pub fn on_paste(model: &mut Model, pasted: &str) -> bool {
     match &mut model.overlay {
-        Some(Overlay::Palette { input, cursor }) => {
-            *cursor = 0;
-            input.insert(pasted)
+        Some(Overlay::Palette(open)) => {
+            open.cursor = 0;
+            open.input.insert(pasted)
         }
         Some(Overlay::Picker(picker)) => picker.input.insert(pasted),
         Some(Overlay::Form(form)) => form.paste(pasted),
@@ -91,7 +88,7 @@ pub fn on_paste(model: &mut Model, pasted: &str) -> bool {
 pub fn hints(model: &Model, overlay: &Overlay) -> Vec<(&'static str, &'static str)> {
     match overlay {
         Overlay::Help { .. } => help::hints(model),
-        Overlay::Palette { .. } => vec![("enter", "Open"), ("up/down", "Move"), ("esc", "Close")],
+        Overlay::Palette(_) => vec![("enter", "Open"), ("up/down", "Move"), ("esc", "Close")],
         Overlay::Picker(picker) if picker.has_several_lists() => {
             vec![("enter", "Select"), ("tab", "Next list"), ("esc", "Close")]
         }
@@ -106,9 +103,7 @@ pub fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     match &model.overlay {
         None => {}
         Some(Overlay::Help { scroll }) => help::draw(model, canvas, *scroll),
-        Some(Overlay::Palette { input, cursor }) => {
-            palette::draw(model, canvas, area, input, *cursor)
-        }
+        Some(Overlay::Palette(open)) => palette::draw(model, canvas, area, open),
         Some(Overlay::Picker(picker)) => picker::draw(model, canvas, area, picker),
         Some(Overlay::Form(form)) => form::draw(model, canvas, area, form),
         Some(Overlay::Confirm(confirm)) => confirm::draw(canvas, area, confirm),

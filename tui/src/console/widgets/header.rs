@@ -12,8 +12,8 @@ use crate::console::query::QueryKey;
 use crate::console::screens::home::is_operator;
 use crate::console::{health, signed_out};
 
-/// The columns that the status leaves for the organisation's name.
-const NAME_WIDTH_MIN: u16 = 12;
+/// The status leaves one part in this many of the header for the organisation's name.
+const NAME_SHARE: u16 = 5;
 /// The most lines that a message takes.
 const TOAST_LINES_MAX: usize = 4;
 
@@ -25,11 +25,12 @@ pub fn header(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let brand = if model.is_narrow() { " " } else { " bailiwick  " };
     let badges = badges(model);
     let fixed_width = width(brand) + badges.iter().map(|badge| width(&badge.content)).sum::<u16>();
+    let name = format!("{} ", org_name(model));
+    let name_width_min = width(&name).min(area.width / NAME_SHARE);
     let (status, status_width) =
-        fit_status(model, area.width.saturating_sub(fixed_width + NAME_WIDTH_MIN));
+        fit_status(model, area.width.saturating_sub(fixed_width + name_width_min));
 
     // A long name is cut, so that the badges after it are visible.
-    let name = format!("{} ", org_name(model));
     let name_width = width(&name).min(area.width.saturating_sub(status_width + fixed_width));
     let name_x = area.x + width(brand);
     canvas.text((area.x, area.y), width(brand), brand, theme.header);
@@ -51,18 +52,10 @@ fn org_name(model: &Model) -> String {
     }
 }
 
-/// The labels after the organisation's name: the environment, `SUSPENDED` and `READ-ONLY`.
+/// The labels after the organisation's name: the cluster, `SUSPENDED` and `READ-ONLY`.
 fn badges(model: &Model) -> Vec<Span<'static>> {
     let theme = &model.theme;
-    let mut badges = Vec::new();
-
-    let environment = model.environment.to_uppercase();
-    if !environment.is_empty() {
-        let mut words = environment.split(|c: char| !c.is_alphanumeric());
-        let is_production = words.any(|word| word.starts_with("PROD"));
-        let style = if is_production { theme.production } else { theme.environment };
-        badges.push(Span::styled(format!(" {environment} "), style));
-    }
+    let mut badges = vec![cluster_badge(model)];
 
     if model.org_record.as_ref().is_some_and(|org| !org.active) {
         badges.push(Span::styled(" SUSPENDED ", theme.header.patch(theme.bad)));
@@ -71,6 +64,23 @@ fn badges(model: &Model) -> Vec<Span<'static>> {
         badges.push(Span::styled(" READ-ONLY ", theme.header.patch(theme.warn)));
     }
     badges
+}
+
+/// Names the profile and, if that differs, the environment. Both are cut to leave room for the org.
+fn cluster_badge(model: &Model) -> Span<'static> {
+    let names = model.target.profile.iter().chain([&model.target.environment]);
+    let mut names = Vec::from_iter(names.map(|name| name.to_uppercase()));
+    names.dedup();
+
+    let mut words = names.iter().flat_map(|name| name.split(|c: char| !c.is_alphanumeric()));
+    let is_production = words.any(|word| word.starts_with("PROD"));
+    let style = if is_production { model.theme.production } else { model.theme.environment };
+
+    let chars_max = usize::from(model.size.0) / (names.len() + 2);
+    for name in names.iter_mut().filter(|name| name.chars().count() > chars_max) {
+        *name = name.chars().take(chars_max.saturating_sub(1)).chain(['…']).collect();
+    }
+    Span::styled(format!(" {} ", names.join(" · ")), style)
 }
 
 /// Joins the parts of the status that fit in `room` columns. Also returns their width, which counts

@@ -25,19 +25,26 @@ const PAGE_LINES: usize = 10;
 /// The actions that share one line, because their keys explain themselves.
 const MOVES: [&str; 8] = ["up", "down", "left", "right", "page-up", "page-down", "first", "last"];
 
+/// The global actions that only the palette or the manual lists, because they are rarely needed or
+/// only reverse another.
+const UNLISTED: [&str; 9] = [
+    "dump",
+    "freeze",
+    "history-back",
+    "history-forward",
+    "previous-pane",
+    "redraw",
+    "sort-backwards",
+    "suspend-console",
+    "toggle-mouse",
+];
+
 /// Short descriptions of the actions that have no label, and whose names say too little.
-const SHORT_NAMES: [(&str, &str); 11] = [
+const SHORT_NAMES: [(&str, &str); 4] = [
     ("command", "Run a command"),
-    ("dump", "Save screen"),
-    ("history-back", "Earlier screen"),
-    ("history-forward", "Later screen"),
     ("last-view", "Last screen"),
     ("matrix", "Grants"),
     ("next-pane", "Next tab"),
-    ("previous-pane", "Previous tab"),
-    ("sort-backwards", "Reverse sort"),
-    ("suspend-console", "To shell"),
-    ("toggle-mouse", "Mouse on/off"),
 ];
 
 /// An action that can be performed now, and its first key.
@@ -93,8 +100,9 @@ fn page(model: &Model, describe: fn(&Binding) -> String) -> Vec<TextLine> {
 fn usable_keys(model: &Model) -> impl Iterator<Item = Key<'_>> {
     model.keymap.pressed_in(model.view).filter_map(|(is_own, action, keys)| {
         let name = keys.split_whitespace().next()?;
-        let opens_section = !is_own && action.name.starts_with("go-");
-        (!opens_section && action.availability(model).is_ok()).then_some(Key {
+        let is_omitted =
+            !is_own && (action.name.starts_with("go-") || UNLISTED.contains(&action.name));
+        (!is_omitted && action.availability(model).is_ok()).then_some(Key {
             name,
             action,
             is_global: !is_own,
@@ -154,7 +162,8 @@ pub fn hints(model: &Model) -> Vec<(&'static str, &'static str)> {
 /// if there isn't one.
 fn command_line(model: &Model) -> Option<String> {
     let words = (model.view.screen().command_line)(model)?;
-    let arguments = model.flags.iter().chain(&words).map(String::as_str);
+    let flags = model.target.common.flags();
+    let arguments = flags.iter().chain(&words).map(String::as_str);
     Some(quoted(std::iter::once("bailiwick").chain(arguments)))
 }
 

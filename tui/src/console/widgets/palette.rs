@@ -1,4 +1,7 @@
-//! The palette: finds every screen, every action of any screen, and objects by name or ID.
+//! The palette: finds every screen, every action of any screen, objects by name or ID, and the
+//! organisations and profiles to switch to.
+
+mod destinations;
 
 use std::collections::BTreeSet;
 
@@ -19,7 +22,8 @@ use crate::console::mouse::Target;
 use crate::console::query::{Query, QueryKey};
 use crate::console::screen::{View, open_tab};
 use crate::console::screens::records::{name_of, show_filtered};
-use crate::console::screens::{grants, rules};
+use crate::console::screens::{endpoints, grants, rules};
+use crate::console::switch::Destination;
 use crate::console::text_input::TextInput;
 
 /// The lists that the cluster searches: the view that shows each, and the name of its objects.
@@ -52,6 +56,35 @@ const FOUND_MAX: usize = 8;
 /// The width and the height of the dialog.
 const SIZE: (u16, u16) = (96, 22);
 
+#[derive(Clone, Debug)]
+pub struct Palette {
+    purpose: Purpose,
+    pub input: TextInput,
+    pub cursor: usize,
+}
+
+/// What the palette lists.
+#[derive(Clone, Copy, Debug)]
+pub enum Purpose {
+    /// Everything.
+    Search,
+    /// The organisations and profiles, and the action that signs in.
+    Switch,
+    /// The organisations and profiles, under a title. The function gets the selected one.
+    Pick(&'static str, fn(&mut Model, Destination)),
+}
+
+impl Palette {
+    fn text(&self) -> &str {
+        self.input.value().trim()
+    }
+}
+
+pub fn open(model: &mut Model, purpose: Purpose) {
+    let palette = Palette { purpose, input: TextInput::default(), cursor: 0 };
+    model.overlay = Some(Overlay::Palette(palette));
+}
+
 /// What an entry does.
 type Run = Box<dyn FnOnce(&mut Model, &mut Effects)>;
 
@@ -72,10 +105,18 @@ impl Entry {
         Self { label: label.into(), note: note.into(), is_available: true, run: Box::new(run) }
     }
 
+    /// Shows the reason why the entry is unavailable, if it is, in place of its note.
+    fn available_if(self, availability: Result<(), &str>) -> Self {
+        match availability {
+            Ok(()) => self,
+            Err(reason) => Self { note: format!("({reason})"), is_available: false, ..self },
+        }
+    }
+
     /// Where a word of the label starts with the typed text; `None` if none does.
     fn match_position(&self, text: &str) -> Option<usize> {
-        let label = self.label.to_lowercase();
-        let text = text.to_lowercase();
+        let label = search_form(&self.label);
+        let text = search_form(text);
 
         let starts_a_word = |at: &usize| {
             let before = label.get(..*at).unwrap_or_default();
@@ -108,9 +149,11 @@ fn searched() -> impl Iterator<Item = (QueryKey, View, &'static str)> {
 }
 
 /// The queries that search the cluster for the typed text.
-pub fn queries(model: &Model, text: &str) -> Vec<Query> {
-    if text.is_empty() || model.org.is_none() {
-        return Vec::new();
+pub fn queries(model: &Model, palette: &Palette) -> Vec<Query> {
+    let text = palette.text();
+    let destinations = destinations::queries(model, palette);
+    if text.is_empty() || model.org.is_none() || !matches!(palette.purpose, Purpose::Search) {
+        return destinations;
     }
 
     searched()
@@ -118,6 +161,7 @@ pub fn queries(model: &Model, text: &str) -> Vec<Query> {
         .filter_map(|(key, view, _)| Some((key, (view.screen().list)("").ok()?.0)))
         .map(|(key, list)| Query::rows(model, key, list, text).with(|list| list.limit = FOUND_MAX))
         .chain(may_open(model, View::Rules).then(|| rules::query(model)))
+        .chain(destinations)
         .collect()
 }
 
@@ -157,10 +201,14 @@ fn screens(model: &Model) -> impl Iterator<Item = Entry> {
         .filter(move |(_, view)| *view != model.view && may_open(model, *view))
         .map(|(name, view)| (format!("{name} ({})", view.title()), view));
 
-    views(model).map(|view| (label_of(view), view)).chain(synonyms).map(|(label, view)| {
+    let labelled = views(model).map(|view| (label_of(view), view)).chain(synonyms);
+    let in_sections = labelled.map(|(label, view)| {
         let open = move |model: &mut Model, _: &mut Effects| (view.screen().open)(model, view);
         Entry::new(label, "screen", open)
-    })
+    });
+
+    let all_endpoints = Entry::new("Endpoints", "screen", |model, _| endpoints::find(model, ""));
+    in_sections.chain(may_open(model, View::Resources).then_some(all_endpoints))
 }
 
 /// The actions of the current screen, and the global ones.
@@ -173,17 +221,14 @@ fn actions_here(model: &Model) -> Vec<Entry> {
             continue;
         }
 
-        let availability = action.availability(model);
-        let note = match availability {
-            Ok(()) => first_key(keys).to_owned(),
-            Err(reason) => format!("({reason})"),
-        };
-        let entry = Entry::new(describe(action), note, move |model, effects| {
-            action.perform(model, effects)
-        });
-        entries.push(Entry { is_available: availability.is_ok(), ..entry });
+        entries.push(action_entry(model, action, keys));
     }
     entries
+}
+
+fn action_entry(model: &Model, action: &'static Binding, keys: &str) -> Entry {
+    let perform = move |model: &mut Model, effects: &mut Effects| action.perform(model, effects);
+    Entry::new(describe(action), first_key(keys), perform).available_if(action.availability(model))
 }
 
 /// The actions of the other screens.
@@ -263,7 +308,7 @@ fn find_objects(model: &Model, text: &str) -> Matches {
 fn add_item(matches: &mut Matches, item: &Item, view: View, kind: &str, text: &str) {
     let id = item.key();
     let name = name_of(item);
-    let is_exact = id.eq_ignore_ascii_case(text) || name.eq_ignore_ascii_case(text);
+    let is_exact = id.eq_ignore_ascii_case(text) || search_form(&name) == search_form(text);
 
     let entry = if let Item::Group { .. } = item {
         let item = item.clone();
@@ -297,30 +342,47 @@ fn add_rules(matches: &mut Matches, model: &Model, text: &str) {
 }
 
 /// All entries that match the text, in the order in which they are shown.
-fn entries(model: &Model, text: &str) -> Vec<Entry> {
-    let actions = find_actions(model, text);
-    let objects = find_objects(model, text);
+fn entries(model: &Model, palette: &Palette) -> Vec<Entry> {
+    let profiles = destinations::profiles(model, palette);
+    let orgs = destinations::orgs(model, palette);
+    let (actions, objects) = match palette.purpose {
+        Purpose::Search => {
+            (find_actions(model, palette.text()), find_objects(model, palette.text()))
+        }
+        Purpose::Switch => (destinations::sign_in(model, palette), Matches::default()),
+        Purpose::Pick(..) => Default::default(),
+    };
 
-    let mut entries = actions.exact;
-    entries.extend(objects.exact);
-    entries.extend(objects.loose);
-    entries.extend(actions.loose);
-    entries
+    // What is known without asking the cluster comes first, so that it stays under the cursor.
+    let exact = [profiles.exact, actions.exact, orgs.exact, objects.exact];
+    let loose = [profiles.loose, orgs.loose, objects.loose, actions.loose];
+    exact.into_iter().chain(loose).flatten().collect()
 }
 
 /// Whether the entry under the cursor may still change, because the cluster is being searched.
-pub fn is_expected(model: &Model, text: &str, cursor: usize) -> bool {
-    let is_searching =
-        searched().filter_map(|(key, ..)| model.lists.get(&key)).any(Listing::is_expected)
-            || model.requests.since(rules::RULES).is_some();
-    !text.is_empty() && is_searching && cursor >= find_actions(model, text).exact.len()
+pub fn is_expected(model: &Model, palette: &Palette) -> bool {
+    let is_loading = |key| model.lists.get(&key).is_some_and(Listing::is_expected);
+    let profiles = destinations::profiles(model, palette);
+
+    if !matches!(palette.purpose, Purpose::Search) {
+        // A cluster that is down must not keep the user from leaving it.
+        let known = profiles.exact.len() + profiles.loose.len();
+        return is_loading(destinations::ORGS) && palette.cursor >= known;
+    }
+
+    let text = palette.text();
+    let is_searching = searched().map(|(key, ..)| key).chain([destinations::ORGS]).any(is_loading)
+        || model.requests.since(rules::RULES).is_some();
+    !text.is_empty()
+        && is_searching
+        && palette.cursor >= profiles.exact.len() + find_actions(model, text).exact.len()
 }
 
 /// Whether each typed word is part of the label, or the initials of consecutive words of it: `ag`
 /// finds Access groups.
 fn label_matches(typed: &str, label: &str) -> bool {
-    let typed = typed.to_lowercase();
-    let label = label.to_lowercase();
+    let typed = search_form(typed);
+    let label = search_form(label);
     let words = label.split(|c: char| !c.is_alphanumeric());
     let initials = String::from_iter(words.filter_map(|word| word.chars().next()));
 
@@ -329,37 +391,42 @@ fn label_matches(typed: &str, label: &str) -> bool {
 
 pub fn on_key(
     model: &mut Model,
-    mut input: TextInput,
-    mut cursor: usize,
+    mut palette: Palette,
     key: &KeyEvent,
     effects: &mut Effects,
 ) -> Option<Overlay> {
     match key.code {
-        KeyCode::Up => cursor = cursor.saturating_sub(1),
+        KeyCode::Up => palette.cursor = palette.cursor.saturating_sub(1),
         KeyCode::Down | KeyCode::Tab => {
-            let last = entries(model, input.value().trim()).len().saturating_sub(1);
-            cursor = (cursor + 1).min(last);
+            let last = entries(model, &palette).len().saturating_sub(1);
+            palette.cursor = (palette.cursor + 1).min(last);
         }
         KeyCode::Enter => {
-            if let Some(entry) = entries(model, input.value().trim()).into_iter().nth(cursor) {
+            if let Some(entry) = entries(model, &palette).into_iter().nth(palette.cursor) {
                 (entry.run)(model, effects);
             }
             return None;
         }
         _ => {
-            if input.edit(key) {
-                cursor = 0;
+            if palette.input.edit(key) {
+                palette.cursor = 0;
             }
         }
     }
-    Some(Overlay::Palette { input, cursor })
+    Some(Overlay::Palette(palette))
 }
 
-pub fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect, input: &TextInput, cursor: usize) {
-    let inner = boxed(canvas, area, SIZE, "Command palette");
-    field(canvas, inner, ":", input, true);
+pub fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect, palette: &Palette) {
+    let title = match palette.purpose {
+        Purpose::Search => "Command palette",
+        Purpose::Switch => "Switch",
+        Purpose::Pick(title, _) => title,
+    };
+    let inner = boxed(canvas, area, SIZE, title);
+    field(canvas, inner, ":", &palette.input, true);
 
-    let found = entries(model, input.value().trim());
+    let cursor = palette.cursor;
+    let found = entries(model, palette);
     if found.is_empty() {
         canvas.text((inner.x, inner.y + 1), inner.width, "No matches", model.theme.dim);
     }

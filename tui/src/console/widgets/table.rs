@@ -2,6 +2,7 @@
 //! and the cursor. Also the message that is shown if there are no rows, or if they couldn't be
 //! loaded.
 
+use bailiwick_policy::name::{SortKey, sort_key};
 use bailiwick_policy::report::list::Item;
 use bailiwick_rpc::api::ApiError;
 use ratatui::layout::Rect;
@@ -90,31 +91,10 @@ impl Cell {
         }
     }
 
-    /// What a column is sorted by.
-    pub fn order(&self) -> (Option<u64>, Natural) {
-        (self.value, natural(&self.text))
+    /// What a column is sorted by. Empty texts come last, and `17` comes before `1,204`.
+    pub fn order(&self) -> (Option<u64>, bool, SortKey) {
+        (self.value, self.text.is_empty(), sort_key(&self.text.replace(',', "")))
     }
-}
-
-/// A sort key: whether the text is empty, its lower-case characters, and the text itself. A number
-/// counts as one character, with its length and its digits.
-pub type Natural = (bool, Vec<(char, usize, String)>, String);
-
-/// What a text is sorted by in natural order: `north-2` comes before `north-10`, and `17` before
-/// `1,204`. Empty texts come last.
-pub fn natural(text: &str) -> Natural {
-    let mut rest = text.chars().flat_map(char::to_lowercase).peekable();
-    let parts = std::iter::from_fn(|| {
-        if !rest.peek()?.is_ascii_digit() {
-            return Some((rest.next()?, 0, String::new()));
-        }
-
-        // Without separators and leading zeros, a longer number is a larger one.
-        let digits = std::iter::from_fn(|| rest.next_if(|c| c.is_ascii_digit() || *c == ','));
-        let number: String = digits.filter(|c| *c != ',').skip_while(|c| *c == '0').collect();
-        Some(('0', number.len(), number))
-    });
-    (text.is_empty(), parts.collect(), text.to_owned())
 }
 
 impl<T: Into<String>> From<T> for Cell {
@@ -544,7 +524,7 @@ mod tests {
     fn numbers_in_texts_are_sorted_by_value() {
         let mut names =
             ["north-10", "north-2", "North-3", "east-011", "east-11", "1,204", "17", "", "north"];
-        names.sort_by_key(|name| natural(name));
+        names.sort_by_key(|name| Cell::from(*name).order());
         assert_eq!(
             names,
             ["17", "1,204", "east-011", "east-11", "north", "north-2", "North-3", "north-10", ""]

@@ -30,7 +30,7 @@ impl ParsedFile {
     pub fn batches(&self, org: &OrgCode) -> Result<Vec<Batch>, ImportError> {
         let mut all = match (&self.rows, &self.sync) {
             (Rows::Users(rows), Some(leavers)) => return users::sync_batches(rows, leavers, org),
-            (Rows::Stores(rows), _) if !self.labels.is_empty() || !self.openings.is_empty() => {
+            (Rows::Stores(rows), _) if self.has_compound_stores() => {
                 // A batch can then be scheduled, although its JSON form escapes every quote.
                 let bytes_max = SCHEDULE_BYTES_MAX / 2;
                 split(rows.len(), bytes_max, &|range| self.store_command(rows, org, range))?
@@ -49,7 +49,12 @@ impl ParsedFile {
         Ok(all)
     }
 
-    /// One compound change with a range of stores, their access groups and their labels.
+    fn has_compound_stores(&self) -> bool {
+        !self.labels.is_empty() || !self.openings.is_empty() || self.places.may_create()
+    }
+
+    /// One compound change with a range of stores, their new zones and concepts, their access groups
+    /// and their labels.
     fn store_command(&self, rows: &[StoreRow], org: &OrgCode, range: Range<usize>) -> Command {
         let labelled = rows.iter().zip(&self.labels).skip(range.start).take(range.len());
         let attachments = labelled
@@ -61,7 +66,9 @@ impl ParsedFile {
 
         let allocation =
             openings::allocation(self.openings.get(range.clone()).unwrap_or_default(), org);
-        let commands = [self.rows.command(org, range)].into_iter().chain(allocation).collect();
+        let mut commands = self.places.commands(rows.get(range.clone()).unwrap_or_default(), org);
+        commands.push(self.rows.command(org, range));
+        commands.extend(allocation);
         Compound { org: org.clone(), commands, attachments }.into_command()
     }
 }

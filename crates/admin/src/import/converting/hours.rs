@@ -119,7 +119,8 @@ pub(super) fn read(
             errors.push(RowError::new(record.line, column, kind, message));
         };
 
-        let (line, first) = *first_rows.entry(code).or_insert((record.line, cells));
+        let (line, first) =
+            *first_rows.entry(code.to_ascii_lowercase()).or_insert((record.line, cells));
         if !code.is_empty() && first != cells {
             let message = format!("duplicate `{}`: line {line} has other hours", abbreviate(code));
             report("code", RowErrorCode::ConflictingRows, message);

@@ -58,7 +58,7 @@ fn read_rows(
         let edits = read_row(record, columns, errors);
 
         let code = table.cell(record, "code");
-        let first = *first_lines.entry(code).or_insert(record.line);
+        let first = *first_lines.entry(code.to_ascii_lowercase()).or_insert(record.line);
         if !code.is_empty() && by_line.get(&first).is_some_and(|earlier| *earlier != edits) {
             let message =
                 format!("duplicate `{}`: line {first} has different labels", abbreviate(code));

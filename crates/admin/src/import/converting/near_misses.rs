@@ -84,5 +84,5 @@ fn code_of(item: &Item) -> Option<String> {
 }
 
 pub(super) fn simplified(code: &str) -> String {
-    code.trim_start_matches('0').trim_end_matches('.').to_lowercase()
+    code.trim_start_matches('0').trim_end_matches(".0").trim_end_matches('.').to_lowercase()
 }

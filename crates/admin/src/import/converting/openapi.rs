@@ -102,6 +102,7 @@ fn empty_file(layout: &Layout) -> ParsedFile {
         labels: Vec::new(),
         openings: Vec::new(),
         hours: super::hours::StoreHours::default(),
+        places: super::places::Places::default(),
         kind: ImportKind::OpenApi,
         rows: Rows::Endpoints(Vec::new()),
         lines: Vec::new(),

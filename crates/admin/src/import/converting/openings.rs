@@ -43,7 +43,8 @@ pub(super) fn read(
     for record in &table.records {
         let cells @ [group, tills] = [ACCESS_GROUP, TILLS].map(|column| table.cell(record, column));
         let code = table.cell(record, "code");
-        let (line, first) = *first_rows.entry(code).or_insert((record.line, cells));
+        let (line, first) =
+            *first_rows.entry(code.to_ascii_lowercase()).or_insert((record.line, cells));
         if !code.is_empty() && first != cells {
             let message = format!(
                 "duplicate `{}`: line {line} has another access group or other tills",

@@ -8,8 +8,9 @@ use bailiwick_policy::name::abbreviate;
 use super::hours::{self, StoreHours};
 use super::notes::{DefaultNote, Notes};
 use super::parsed::{ParsedFile, Rows};
+use super::places::{self, Places};
 use super::rows::{Cells, Row, status};
-use super::{labels, openapi, openings};
+use super::{labels, methods, openapi, openings};
 use crate::import::error::{RowError, RowErrorCode};
 use crate::import::reading::table::{self, Record, Table};
 use crate::import::recognising::columns::{ACTIVE, Column, END_DATE, GROUPS, PLACES, START_DATE};
@@ -51,10 +52,16 @@ fn parse_as<R: Row>(
     layout: &Layout,
     wrap: fn(Vec<R>) -> Rows,
 ) -> ParsedFile {
-    let (table, errors) = match table::read(bytes, R::COLUMNS, layout) {
+    let (mut table, errors) = match table::read(bytes, R::COLUMNS, layout) {
         Ok(table) => (table, Vec::new()),
         Err(errors) => (Table::default(), errors),
     };
+
+    let rows_in_file = table.records.len();
+    methods::expand(&mut table);
+    if layout.places.code_from_name {
+        places::derive_codes(&mut table);
+    }
 
     let mut collector = Collector::new(errors);
     note_header(&mut collector.notes, &table, R::COLUMNS, layout);
@@ -73,6 +80,7 @@ fn parse_as<R: Row>(
         collector.add(&table, record, layout);
     }
 
+    collector.notes.rows -= (table.records.len() - rows_in_file) as u64;
     collector.notes.keys = collector.rows.len() as u64;
     collector.notes.lines_above_header = table.lines_above_header;
     collector.notes.nulls = table.nulls;
@@ -84,6 +92,7 @@ fn parse_as<R: Row>(
         labels: Vec::new(),
         openings: Vec::new(),
         hours: StoreHours::default(),
+        places: Places::new(&table, layout.places),
         rows: wrap(collector.rows),
         lines: collector.lines,
         operations: Vec::new(),

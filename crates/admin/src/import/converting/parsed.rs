@@ -8,6 +8,7 @@ use bailiwick_policy::labels::LabelEdits;
 use super::hours::StoreHours;
 use super::notes::Notes;
 use super::openings::Opening;
+use super::places::Places;
 use super::rows::AllocationImport;
 use super::rows::users::UserImport;
 use super::users::Leavers;
@@ -59,6 +60,7 @@ pub struct ParsedFile {
     /// The access group and the tills of each row of a store file; empty if it has neither.
     pub(super) openings: Vec<Opening>,
     pub(super) hours: StoreHours,
+    pub(super) places: Places,
     /// The operation of each row of an OpenAPI document, such as `GET /orders`.
     pub operations: Vec<String>,
     /// The endpoints that the import removes, because their document no longer has them.

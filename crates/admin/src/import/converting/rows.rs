@@ -13,6 +13,7 @@ use bailiwick_policy::command::{
     AllocationRow, ConceptRow, EndpointRow, Field, GroupRef, StoreRow, TillRow, ZoneRow,
 };
 use bailiwick_policy::ids::{ConceptCode, ResourceId, StoreCode, TillCode, ZoneCode};
+use bailiwick_policy::model::method;
 use bailiwick_policy::name::abbreviate;
 use bailiwick_policy::path;
 
@@ -79,7 +80,7 @@ macro_rules! tree_row {
             fn read(cells: &mut Cells<'_>) -> Option<Self> {
                 let code = cells.parse_required("code");
                 let name = cells.required_name();
-                let parent = cells.field("parent");
+                let parent = cells.place("parent");
                 Some(Self { code: code?, name: Some(name?), parent: parent? })
             }
 
@@ -114,8 +115,8 @@ impl Row for StoreRow {
                 .try_for_each(|id| check_short(id))
                 .map(|()| ids.into_iter().map(Arc::from).collect())
         });
-        let zone = cells.field("zone");
-        let concept = cells.field("concept");
+        let zone = cells.place("zone");
+        let concept = cells.place("concept");
         let latitude_e7 =
             cells.parse_optional("latitude", |text| degrees::parse(text, degrees::LATITUDE));
         let longitude_e7 =
@@ -297,7 +298,7 @@ impl Row for EndpointRow {
     fn key(cells: &Cells<'_>) -> Option<String> {
         let method: Method = cells.text("method")?.parse().ok()?;
         let template = path::template(cells.text("path")?).ok()?;
-        Some(format!("{} {}", method.0, template.canonical))
+        Some(format!("{} {}", method::normalize(&method.0), template.canonical))
     }
 
     /// Different names are not a conflict: the first is kept.
@@ -341,13 +342,13 @@ fn clear_if_empty<T>(field: Field<Vec<T>>) -> Field<Vec<T>> {
     }
 }
 
-/// An HTTP method in upper case.
+/// An HTTP method in upper case, with its declaration if it has one.
 struct Method(Arc<str>);
 
 impl FromStr for Method {
     type Err = String;
     fn from_str(text: &str) -> Result<Self, String> {
-        let upper = text.to_ascii_uppercase();
+        let upper = method::normalize(text);
         let token =
             |b: u8| b.is_ascii_uppercase() || b.is_ascii_digit() || matches!(b, b'-' | b'_');
         if upper.is_empty() || upper.len() > METHOD_BYTES_MAX || !upper.bytes().all(token) {
@@ -356,7 +357,8 @@ impl FromStr for Method {
                 abbreviate(text)
             ));
         }
-        Ok(Self(upper.into()))
+        let is_accepted = method::check_new(text).is_ok();
+        Ok(Self(if is_accepted { method::declared(&upper) } else { upper }.into()))
     }
 }
 

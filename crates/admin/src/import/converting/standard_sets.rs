@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use bailiwick_policy::ids::{ModuleId, SetId};
 use bailiwick_policy::limits::CODE_CHARS_MAX;
-use bailiwick_policy::name::{Name, fold};
+use bailiwick_policy::name::{Name, fold, slug};
 use bailiwick_policy::object::Platform;
 use bailiwick_policy::permission::{Actions, ModuleGrant};
 use bailiwick_policy::platform::{Module, StandardSet};
@@ -20,7 +20,6 @@ use crate::import::error::{ImportError, RowError, RowErrorCode};
 use crate::import::reading::table::{Record, Table, read_table};
 use crate::import::recognising::columns::Column;
 use crate::import::recognising::layout::Layout;
-use crate::parse::id_text;
 
 /// The module for sub-modules that the file lists under no module.
 const OTHER: &str = "Other";
@@ -167,7 +166,7 @@ fn set_id(platform: &Platform, name: &Name) -> Result<SetId, String> {
         return Ok(set.id.clone());
     }
 
-    let mut base = id_text(name);
+    let mut base = slug(name.as_str());
     base.truncate(CODE_CHARS_MAX - 4);
     let is_unused = |id: &String| platform.sets.iter().all(|set| set.id.as_str() != id);
     let ids = std::iter::once(base.clone()).chain((2..1_000).map(|n| format!("{base}-{n}")));

@@ -3,6 +3,7 @@
 
 use std::collections::HashSet;
 
+use bailiwick_policy::command::StoreRow;
 use bailiwick_policy::ids::OrgCode;
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_rpc::api::{RowFault, encode_command};
@@ -11,6 +12,7 @@ use super::batch::{Batch, row_batches};
 use super::near_misses::NearMisses;
 use super::parse::sort_errors;
 use super::parsed::{ParsedFile, Rows};
+use super::places::Tree;
 use super::rows::users::JobRow;
 use crate::backend::Reader;
 use crate::import::error::{ImportError, RowError, RowErrorCode};
@@ -94,18 +96,33 @@ async fn rejected_rows(
         for mut rejection in reader.validate_rows(&request.command).await? {
             let offset = usize::try_from(rejection.row).unwrap_or(usize::MAX);
             let row = offset.saturating_add(request.rows.start);
-            if is_parent_in_file(file, row, &rejection) || has_unknown_store(file, row, &rejection)
+            let missing = missing_place_of_store(file, row, &rejection);
+            if is_parent_in_file(file, row, &rejection)
+                || has_unknown_store(file, row, &rejection)
+                || missing.is_some_and(|(tree, store)| file.places.creates(tree, store))
             {
                 continue;
             }
 
             if let Some(meant) = near_misses.find(reader, org, file, row, &rejection.code).await? {
                 rejection.cause.push_str(&format!("; did you mean `{meant}`?"));
+            } else if let Some((tree, _)) = missing {
+                rejection.cause.push_str(&tree.advise_creation(file.syntax));
             }
             errors.push(row_error(file, row, rejection));
         }
     }
     Ok(errors)
+}
+
+/// The store whose zone or concept a rejection has not found, and which of the two that is.
+fn missing_place_of_store<'a>(
+    file: &'a ParsedFile,
+    row: usize,
+    rejection: &RowFault,
+) -> Option<(Tree, &'a StoreRow)> {
+    let Rows::Stores(stores) = &file.rows else { return None };
+    Tree::of_rejection(&rejection.code).zip(stores.get(row))
 }
 
 /// Whether a row's parent is unknown only because it is another row of the file, which is invalid

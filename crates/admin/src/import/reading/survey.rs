@@ -6,7 +6,7 @@ use super::table::{self, Record, Table};
 use crate::import::error::RowError;
 use crate::import::recognising::header::Header;
 use crate::import::recognising::kind::ImportKind;
-use crate::import::recognising::layout::Layout;
+use crate::import::recognising::layout::{Layout, PlaceOptions};
 use crate::import::spelling::is_password;
 use crate::parse::ColumnMapping;
 
@@ -14,8 +14,37 @@ use crate::parse::ColumnMapping;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ColumnUse {
     Field(&'static str),
+    /// A field from which the import also makes what is missing: codes from `name`, or the places
+    /// in `zone` or `concept`.
+    Creating(&'static str),
     Label,
     Skip,
+}
+
+impl ColumnUse {
+    /// The uses that a column can have in a kind of file.
+    pub fn all(kind: ImportKind) -> Vec<Self> {
+        let creating: &[&str] = match kind {
+            ImportKind::Stores => &["name", "zone", "concept"],
+            ImportKind::Zones | ImportKind::Concepts => &["name"],
+            _ => &[],
+        };
+
+        let mut all = vec![Self::Skip];
+        all.extend((kind == ImportKind::Stores).then_some(Self::Label));
+        for field in kind.columns().iter().map(|column| column.name) {
+            all.push(Self::Field(field));
+            all.extend(creating.contains(&field).then_some(Self::Creating(field)));
+        }
+        all
+    }
+
+    pub fn field(self) -> Option<&'static str> {
+        match self {
+            Self::Field(field) | Self::Creating(field) => Some(field),
+            Self::Label | Self::Skip => None,
+        }
+    }
 }
 
 /// A file's columns and rows.
@@ -70,11 +99,12 @@ impl Survey {
 
     /// The index of the column that an error is about.
     pub fn column_of(&self, error: &str) -> Option<usize> {
-        let by_field = self
-            .columns
-            .iter()
-            .position(|(_, it)| matches!(it, ColumnUse::Field(field) if *field == error));
-        by_field.or_else(|| self.columns.iter().position(|(header, _)| header == error))
+        let uses = || self.columns.iter().map(|(_, column_use)| *column_use);
+        let makes_codes = |it| error == "code" && it == ColumnUse::Creating("name");
+        uses()
+            .position(|it| it.field() == Some(error))
+            .or_else(|| uses().position(makes_codes))
+            .or_else(|| self.columns.iter().position(|(header, _)| header == error))
     }
 }
 
@@ -83,7 +113,7 @@ fn correct(columns: &mut [(String, ColumnUse)], header: &str, wanted: ColumnUse)
     for (name, column_use) in columns {
         if name.as_str() == header {
             *column_use = wanted;
-        } else if *column_use == wanted && matches!(wanted, ColumnUse::Field(_)) {
+        } else if wanted.field().is_some() && column_use.field() == wanted.field() {
             *column_use = ColumnUse::Skip;
         }
     }
@@ -98,13 +128,20 @@ fn explicit_layout(
 ) -> Layout {
     let usual_uses = uses(kind, &reread_header(kind, table, layout));
 
-    let mut explicit = layout.clone();
+    let creates = |field| columns.iter().any(|(_, it)| *it == ColumnUse::Creating(field));
+    let places = PlaceOptions {
+        code_from_name: creates("name"),
+        create_zones: creates("zone"),
+        create_concepts: creates("concept"),
+    };
+
+    let mut explicit = Layout { places, ..layout.clone() };
     for ((name, wanted), (_, usual)) in columns.iter().zip(usual_uses) {
         match *wanted {
             ColumnUse::Skip if name.is_empty() => continue,
             ColumnUse::Skip => {}
             _ if *wanted == usual => continue,
-            ColumnUse::Field(field) => {
+            ColumnUse::Field(field) | ColumnUse::Creating(field) => {
                 explicit.maps.push(ColumnMapping { ours: field.to_owned(), theirs: name.clone() });
             }
             ColumnUse::Label => explicit.labels.named.push(name.clone()),
@@ -126,7 +163,7 @@ fn missing_fields(
     let mut missing = Vec::new();
     for field in kind.columns().iter().map(|column| column.name) {
         let has_error = header.errors.iter().any(|error| error.column == field);
-        let is_assigned = columns.iter().any(|(_, it)| *it == ColumnUse::Field(field));
+        let is_assigned = columns.iter().any(|(_, it)| it.field() == Some(field));
         if header.index_of(field).is_none() && has_error && !is_assigned {
             missing.push(field);
         }
@@ -192,6 +229,18 @@ mod tests {
             (vec![Field("code"), Field("name"), Label, Skip], 0)
         );
         assert_eq!(found.rows().collect::<Vec<_>>(), [(2, vec!["1", "Eins", "Meier", "(hidden)"])]);
+    }
+
+    #[test]
+    fn one_column_can_give_both_the_name_and_the_code() {
+        let corrections =
+            [("Shop", ColumnUse::Creating("name")), ("Region", ColumnUse::Creating("zone"))];
+        let found = survey("Shop,Region\nOld Town,Far North\n", &corrections);
+
+        let expected =
+            PlaceOptions { code_from_name: true, create_zones: true, create_concepts: false };
+        assert_eq!((found.layout.places, found.missing.len()), (expected, 0));
+        assert_eq!(found.column_of("code"), Some(0));
     }
 
     #[test]

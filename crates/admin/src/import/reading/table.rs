@@ -2,7 +2,10 @@
 //! (AG-40). Reports errors in the structure of the file, not in the content of its cells.
 
 mod delimited;
+pub(crate) mod grid;
 mod sheets;
+
+use std::collections::HashMap;
 
 use bailiwick_policy::name::abbreviate;
 use csv::StringRecord;
@@ -41,6 +44,8 @@ pub struct Table {
     has_passwords: bool,
     /// The values of blank cells and missing columns.
     pub(crate) defaults: Vec<(&'static str, String)>,
+    /// The codes that were made from names, by line. They are the defaults of the column `code`.
+    pub(crate) derived_codes: HashMap<u64, String>,
     pub records: Vec<Record>,
     /// The number of ignored lines above the header.
     pub lines_above_header: u64,
@@ -104,7 +109,9 @@ impl Table {
 
     /// The default of a column, if the record has no value of its own.
     pub(crate) fn default_for(&self, record: &Record, column: &str) -> Option<&str> {
-        let (_, value) = self.defaults.iter().find(|(name, _)| *name == column)?;
+        let derived = self.derived_codes.get(&record.line).filter(|_| column == "code");
+        let given = || self.defaults.iter().find(|(name, _)| *name == column).map(|(_, it)| it);
+        let value = derived.or_else(given)?;
         let is_damaged = record.damaged.iter().any(|(at, _)| Some(*at) == self.index_of(column));
         (self.own_cell(record, column).is_empty() && !is_damaged).then_some(value.as_str())
     }
@@ -242,14 +249,17 @@ pub fn read(
     }
 
     let table = delimited::read(bytes, columns, layout)?;
-    if let Some(sheet) = &layout.sheet {
-        let message = format!(
-            "the file is not a workbook, so it has no sheets: remove {}",
-            layout.syntax.option("sheet", sheet)
-        );
-        return Err(vec![RowError::new(1, "sheet", RowErrorCode::InvalidSheet, message)]);
-    }
+    check_no_sheet(layout).map_err(|error| vec![error])?;
     Ok(table)
+}
+
+/// Fails if the caller has named a sheet of a file that is not a workbook.
+fn check_no_sheet(layout: &Layout) -> Result<(), RowError> {
+    let Some(sheet) = &layout.sheet else { return Ok(()) };
+    Err(sheets::sheet_error(format!(
+        "the file is not a workbook, so it has no sheets: remove {}",
+        layout.syntax.option("sheet", sheet)
+    )))
 }
 
 #[cfg(test)]

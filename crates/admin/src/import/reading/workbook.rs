@@ -84,8 +84,8 @@ pub(super) struct Sheet {
     pub is_hidden: bool,
     /// The cells that have a value, by line and column. Empty if the sheet was not wanted.
     cells: BTreeMap<(u64, usize), Cell>,
-    /// The last line of each merged region, by its first column and line.
-    merged: BTreeMap<(usize, u64), u64>,
+    /// The last line and column of each merged region, by its first column and line.
+    merged: BTreeMap<(usize, u64), (u64, usize)>,
     /// The lines with cells that are hidden or filtered out.
     hidden: BTreeSet<u64>,
 }
@@ -112,13 +112,29 @@ impl Sheet {
 
     fn merge(
         &mut self,
-        column: usize,
-        first_line: u64,
-        last_line: u64,
+        (line, column): (u64, usize),
+        last: (u64, usize),
         budget: &mut Budget,
     ) -> Result<(), WorkbookError> {
         budget.spend(CELL_BYTES)?;
-        self.merged.insert((column, first_line), last_line);
+        self.merged.insert((column, line), last);
+        Ok(())
+    }
+
+    /// Copies the value of each merged region to all its cells. A value that starts its row is a
+    /// title or a label, and is only copied down.
+    pub fn unmerge(&mut self, budget: &mut Budget) -> Result<(), WorkbookError> {
+        for ((column, line), (last_line, last_column)) in std::mem::take(&mut self.merged) {
+            let Some(cell) = self.cells.get(&(line, column)).cloned() else { continue };
+            let starts_row = self.row(line).next().is_some_and(|(first, _)| first == column);
+            let last_column = if starts_row { column } else { last_column.max(column) };
+
+            for line in line..=last_line.min(self.last_line()) {
+                for column in column..=last_column {
+                    self.insert(line, column, cell.clone(), budget)?;
+                }
+            }
+        }
         Ok(())
     }
 
@@ -152,13 +168,13 @@ impl Sheet {
     /// value in each. Regions that start in the header or above it do not count.
     pub fn shown_at(&self, line: u64, column: usize, header_line: u64) -> Option<&Cell> {
         let region = self.merged.range((column, header_line)..(column, line)).next_back();
-        let covering = region.filter(|(start, last)| start.1 > header_line && **last >= line);
+        let covering = region.filter(|(start, last)| start.1 > header_line && last.0 >= line);
         self.cells.get(&(covering.map_or(line, |(start, _)| start.1), column))
     }
 }
 
 /// A cell's name as a spreadsheet shows it: `B7`.
-pub(super) fn cell_name(line: u64, column: usize) -> String {
+pub(crate) fn cell_name(line: u64, column: usize) -> String {
     let mut letters = String::new();
     let mut rest = column + 1;
     while rest > 0 {

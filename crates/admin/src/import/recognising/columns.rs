@@ -103,7 +103,7 @@ pub const ALLOCATION_COLUMNS: &[Column] = &[
 ];
 
 pub const ENDPOINT_COLUMNS: &[Column] = &[
-    required("method"),
+    Column { alias: Some("methods"), ..required("method") },
     required("path"),
     optional("resource"),
     optional("class"),

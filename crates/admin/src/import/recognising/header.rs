@@ -4,7 +4,7 @@ use bailiwick_policy::name::abbreviate;
 
 use super::columns::{
     ACCESS_GROUP, ACTIVE, Column, DAILY_HOURS, END_DATE, EXTERNAL_ID, GROUPS, PLACES, SIGN_IN_NAME,
-    START_DATE, STORE_COLUMNS, WEEKLY_HOURS, is_user_file, lists_inherited_groups,
+    START_DATE, STORE_COLUMNS, TREE_COLUMNS, WEEKLY_HOURS, is_user_file, lists_inherited_groups,
 };
 use super::guess::guess_column;
 use super::layout::Layout;
@@ -88,8 +88,18 @@ impl Header {
         for (column, found) in columns.iter().zip(&found) {
             let is_optional = !column.required
                 || column.alternative.is_some_and(is_found)
-                || layout.default_of(column.name).is_some();
+                || layout.default_of(column.name).is_some()
+                || (column.name == "code" && layout.places.code_from_name);
             header.add(column.name, found, is_optional, layout);
+        }
+
+        if [STORE_COLUMNS, TREE_COLUMNS].contains(&columns)
+            && is_found("name")
+            && !is_found("code")
+            && let Some(error) = header.errors.iter_mut().find(|error| error.column == "code")
+        {
+            let remedy = layout.syntax.advise_column_use("code-from-name");
+            error.message.push_str(&format!("; to make the codes from the names, {remedy}"));
         }
 
         // A provider's sign-in name is the fallback for a blank email address.

@@ -9,7 +9,9 @@ const DATES: &[&str] = &[START_DATE, END_DATE];
 /// A warning for each given option whose columns are all missing.
 pub(crate) fn warnings(header: &Header, layout: &Layout) -> Vec<String> {
     let users = &layout.users;
-    let options: [(&str, bool, &[&str]); 6] = [
+    let options: [(&str, bool, &[&str]); 8] = [
+        ("create-zones", layout.places.create_zones, &["zone"]),
+        ("create-concepts", layout.places.create_concepts, &["concept"]),
         ("daily-hours", layout.daily_hours, &DAILY_HOURS),
         ("time-zone-alias", !layout.time_zone_aliases.is_empty(), &["time_zone"]),
         ("staff-list", users.staff_list, &[PLACES, GROUPS]),

@@ -6,7 +6,7 @@ use encoding_rs::Encoding;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::columns::{Column, PLACES, STORE_COLUMNS, is_user_file};
+use super::columns::{Column, PLACES, STORE_COLUMNS, TREE_COLUMNS, is_user_file};
 use super::dates::DateOrder;
 use super::kind::ImportKind;
 use super::providers::Provider;
@@ -44,6 +44,8 @@ pub struct Layout {
     pub users: UserOptions,
     /// Applies only to stores.
     pub labels: LabelOptions,
+    /// Applies only to stores, zones and concepts.
+    pub places: PlaceOptions,
     /// Applies only to stores: whether headers such as `Monday` hold opening hours.
     pub daily_hours: bool,
     /// Applies only to stores.
@@ -139,6 +141,24 @@ impl UserOptions {
     }
 }
 
+/// What an import of places makes up, where the file or the organisation lacks it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct PlaceOptions {
+    /// Whether a row without a code gets one from its name.
+    pub code_from_name: bool,
+    /// Whether the unknown zones of stores are created.
+    pub create_zones: bool,
+    /// Whether the unknown concepts of stores are created.
+    pub create_concepts: bool,
+}
+
+impl PlaceOptions {
+    pub fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+}
+
 /// Which columns of a store file become labels. A header `label.KEY` always does.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
@@ -176,11 +196,20 @@ impl Layout {
         let defaults = self.defaults.iter().map(|it| (default_column(it), it.value.as_str()));
         check_columns("default", defaults, columns, noun, "has more than one default")?;
 
-        if self.daily_hours && columns != STORE_COLUMNS {
-            return invalid("daily-hours", format!("applies only to stores, not to {noun}"));
+        let store_options = [
+            ("daily-hours", self.daily_hours),
+            ("time-zone-alias", !self.time_zone_aliases.is_empty()),
+            ("create-zones", self.places.create_zones),
+            ("create-concepts", self.places.create_concepts),
+        ];
+        if let Some((option, _)) = store_options.into_iter().find(|(_, is_given)| *is_given)
+            && columns != STORE_COLUMNS
+        {
+            return invalid(option, format!("applies only to stores, not to {noun}"));
         }
-        if !self.time_zone_aliases.is_empty() && columns != STORE_COLUMNS {
-            return invalid("time-zone-alias", format!("applies only to stores, not to {noun}"));
+        if self.places.code_from_name && ![STORE_COLUMNS, TREE_COLUMNS].contains(&columns) {
+            let message = format!("applies only to stores, zones and concepts, not to {noun}");
+            return invalid("code-from-name", message);
         }
         match self.users.first_given() {
             _ if is_user_file(columns) => self.check_user_options(),

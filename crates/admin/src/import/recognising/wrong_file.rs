@@ -6,6 +6,7 @@ use super::columns::Column;
 use super::header::Header;
 use super::kind::ImportKind;
 use super::layout::Layout;
+use super::matrix_headers::suggest_matrix;
 use crate::import::error::{RowError, RowErrorCode};
 use crate::locale::Setting;
 use crate::sniff::{Content, sniff};
@@ -61,6 +62,12 @@ pub(crate) fn check_kind(header: &mut Header, columns: &[Column], layout: &Layou
     let is_import = ImportKind::ALL.iter().any(|kind| kind.columns() == columns);
     if header.errors.is_empty() && (is_deliberate(columns, layout) || !is_import) {
         return;
+    }
+
+    if suggest_matrix(&header.names)
+        && let Some(error) = header.errors.first_mut()
+    {
+        error.message.push_str("; if the file is a permission matrix, import it as `matrix`");
     }
 
     let others = ImportKind::ALL.into_iter().filter(|kind| kind.columns() != columns);

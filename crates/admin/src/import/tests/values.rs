@@ -93,10 +93,10 @@ fn a_place_that_is_nested_too_deep_is_reported_on_its_own_line() {
 fn a_code_that_differs_in_case_or_leading_zeros_is_suggested() {
     let backend = TestBackend::new();
     backend.given(create_store("0012"));
-    assert_eq!(import(&backend, ImportKind::Zones, "code,name\nbay,Bay\n"), [""; 0]);
+    assert_eq!(import(&backend, ImportKind::Zones, "code,name\nbay,The Bay\n"), [""; 0]);
     for (kind, text, expected) in [
         (ImportKind::Stores, "code,name,zone\n0012,A,BAY\n", "; did you mean `bay`?"),
-        (ImportKind::Concepts, "code,name,parent\nbar,Bar,\npub,Pub,Bar\n", "mean `bar`?"),
+        (ImportKind::Concepts, "code,name,parent\nbar,Wine bar,\npub,Pub,Bar\n", "mean `bar`?"),
         (ImportKind::Tills, "store,code\n12,t1\n", "; did you mean `0012`?"),
         (ImportKind::Allocations, "store,access_group\n12,POS\n", "; did you mean `0012`?"),
         (ImportKind::Zones, "code,name\ncape,Cape\nend-of-report\n", "remove `end-of-report`"),

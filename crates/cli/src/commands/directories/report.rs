@@ -51,7 +51,7 @@ impl Render for DirectoryReport {
             "key_expires",
             "last_sync",
         ];
-        text.table(&columns, self.directories.iter().map(row));
+        text.sorted_table(&columns, self.directories.iter().map(row));
     }
 
     fn remarks(&self) -> Vec<String> {

@@ -145,7 +145,7 @@ fn target(common: &Common, args: &Login, lookup: Lookup<'_>) -> Result<Target, C
         Some(_) | None => {}
     }
     let settings = match settings::resolve(&common, lookup) {
-        Err(CliError::NoCluster) => Err(CliError::Usage(
+        Err(CliError::NoCluster(_)) => Err(CliError::Usage(
             "no cluster specified: run `bailiwick --nodes HOST:PORT --ca ca.pem --org ORG login \
              --sso`; ask an owner of your organisation for these values"
                 .to_owned(),

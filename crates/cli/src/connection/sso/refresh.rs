@@ -15,7 +15,6 @@ use super::session::{Lifetime, Session, Store, now_ms};
 use super::{cause, connect_anonymously};
 use crate::connection::remote::call_error;
 use crate::exit::CliError;
-use crate::output::out::Out;
 
 /// How often the session file is read, which other processes may change.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -23,30 +22,29 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const RETRY_FIRST_MS: u64 = 2_000;
 const RETRY_LIMIT_MS: u64 = 60_000;
 
-/// Refreshes the sign-in if that is due, before a command starts. A failure is only a warning as
-/// long as the credential is valid.
+/// Refreshes the sign-in if that is due, before a command starts. A failure is only a warning,
+/// which is returned, as long as the credential is valid.
 pub(crate) async fn prepare(
     store: &Store,
     config: &ClientConfig,
-    out: &mut Out<'_>,
-) -> Result<(), CliError> {
+) -> Result<Option<String>, CliError> {
     let session = store.read()?;
     let Some(active) = &session.active else {
         // The token file may since have been replaced by other means.
         let has_token = config.credential != Credential::None;
-        return if has_token { Ok(()) } else { Err(session.logged_out()) };
+        return if has_token { Ok(None) } else { Err(session.logged_out()) };
     };
     if config.credential != Credential::Token(active.token.clone()) {
-        return Ok(());
+        return Ok(None);
     }
     match refresh_if_due(store, config).await {
-        Ok(()) => Ok(()),
+        Ok(()) => Ok(None),
         Err(error) if active.lifetime.is_over(now_ms()) => Err(expired(&session, error)),
-        Err(error) => out.note(&format!(
+        Err(error) => Ok(Some(format!(
             "warning: your sign-in expires soon, and {}: {}",
             refresh_failure(&error),
             session.remedy()
-        )),
+        ))),
     }
 }
 

@@ -4,7 +4,8 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use bailiwick_admin::import::{HiddenRows, LabelOptions, UserOptions, openapi};
+use bailiwick_admin::import::matrix_change::MatrixChoices;
+use bailiwick_admin::import::{HiddenRows, LabelOptions, PlaceOptions, UserOptions, openapi};
 use bailiwick_admin::locale::TimeZoneAlias;
 use bailiwick_policy::ids::{OrgCode, RequestId, Tick};
 use bailiwick_policy::moment::moment;
@@ -50,6 +51,8 @@ pub struct Job {
     /// The columns that a store import keeps as labels.
     #[serde(default, skip_serializing_if = "LabelOptions::is_empty")]
     pub labels: LabelOptions,
+    #[serde(default, skip_serializing_if = "PlaceOptions::is_empty")]
+    pub places: PlaceOptions,
     /// Whether a store import reads a column of hours for each day.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub daily_hours: bool,
@@ -65,6 +68,8 @@ pub struct Job {
     pub time_zone_aliases: Vec<TimeZoneAlias>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub openapi: Option<openapi::Options>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub matrix: Option<MatrixChoices>,
     /// The reason, for the audit log.
     #[serde(default)]
     pub reason: Option<String>,
@@ -174,6 +179,7 @@ mod tests {
             defaults: vec!["currency=GBP".to_owned()],
             users: UserOptions { reactivate: true, ..UserOptions::default() },
             labels: LabelOptions { named: vec!["zip=Postal Code".to_owned()], all: true },
+            places: PlaceOptions { create_zones: true, ..PlaceOptions::default() },
             daily_hours: true,
             delimiter: Some(','),
             encoding: Some("windows-1252".to_owned()),
@@ -181,6 +187,7 @@ mod tests {
             hidden_rows: Some(HiddenRows::Skip),
             time_zone_aliases: vec!["EST=America/New_York".parse().expect("an alias")],
             openapi: None,
+            matrix: None,
             reason: None,
             batches: 3,
             applied: 1,

@@ -2,6 +2,7 @@
 //! confirmation, and submits it as a job that can be resumed.
 
 mod job;
+pub mod matrix;
 mod result;
 mod resume;
 mod send;
@@ -11,6 +12,7 @@ use std::fs;
 use std::path::Path;
 
 use bailiwick_admin::backend::Writer;
+use bailiwick_admin::import::matrix_change::MatrixChoices;
 use bailiwick_admin::import::openapi::DOCUMENT_BYTES_MAX;
 use bailiwick_admin::import::{
     self, Batch, Deferral, ImportKind, Layout, Notes, OptionSyntax, ParsedFile, Previews,
@@ -19,7 +21,6 @@ use bailiwick_admin::policy_file;
 use bailiwick_admin::results::change::ImpactReport;
 use bailiwick_admin::submit::{TOO_LARGE, can_be_previewed};
 use bailiwick_policy::command::Command;
-use bailiwick_policy::ids::OrgCode;
 use bailiwick_policy::impact::counted;
 use bailiwick_policy::risk::RiskLevel;
 use bailiwick_rpc::api::PreviewReply;
@@ -30,13 +31,14 @@ use sha2::{Digest, Sha256};
 pub(crate) use self::job::{Job, directory as jobs_directory};
 pub(crate) use self::result::ImportResult;
 use self::result::{EmptyFile, InvalidFile, LocatedError, Previewed, Validated};
-use crate::args::{Import, OpenApiFlags};
+use crate::args::{Import, MatrixImport, OpenApiFlags};
 use crate::context::Context;
 use crate::escape::{safe, safe_json};
 use crate::exit::CliError;
 use crate::input::{csv_error, file_error, is_stdin, read_at_most, read_table_file};
 use crate::output::new_file::NewFile;
 use crate::output::out::Out;
+use crate::write::action::Imported;
 use crate::write::{PreviewResult, Refusal, WriteOptions, confirm};
 
 /// The findings of a dry run of an import, or of a change to the cluster's membership.
@@ -56,25 +58,35 @@ pub struct Tried {
 /// progress to `out`, and leaves it to the caller to render the result.
 pub(crate) async fn import(
     context: &Context<'_>,
-    args: &Import,
+    what: Imported<'_>,
     dry_run: bool,
     out: &mut Out<'_>,
 ) -> Result<(ImportResult, Tried), CliError> {
-    let dry_run = dry_run || args.dry_run;
+    let (Imported::Rows(Import { resume, dry_run: has_flag, .. })
+    | Imported::Matrix(MatrixImport { resume, dry_run: has_flag, .. })) = what;
+    let dry_run = dry_run || *has_flag;
     let mut tried = Tried::default();
 
-    let result = match args.resume {
-        Some(_) if dry_run => {
+    let result = match (what, *resume) {
+        (_, Some(_)) if dry_run => {
             return Err(usage(
                 "--resume cannot be combined with a preview or dry run: preview the whole file \
                  instead",
             ));
         }
-        Some(id) => resume::resume(context, args, id, out).await?,
-        None => {
+        (Imported::Rows(args), Some(id)) => resume::resume(context, args, id, out).await?,
+        (Imported::Rows(args), None) => {
             let mut source = Source::open(context, args, dry_run)?;
             tried.sha256.clone_from(&source.sha256);
             start(context, args, &mut source, dry_run, out).await?
+        }
+        (Imported::Matrix(args), Some(id)) => {
+            Box::pin(matrix::resume(context, args, id, out)).await?
+        }
+        (Imported::Matrix(args), None) => {
+            let source = matrix::open(context, args, dry_run)?;
+            tried.sha256.clone_from(&source.sha256);
+            Box::pin(matrix::start(context, args, &source, dry_run, out)).await?
         }
     };
 
@@ -97,16 +109,7 @@ struct Source<'a> {
 impl<'a> Source<'a> {
     /// Checks the flags and reads the file.
     fn open(context: &Context<'_>, args: &'a Import, dry_run: bool) -> Result<Self, CliError> {
-        if context.common.request_id.is_some() {
-            return Err(usage(
-                "--request-id cannot be used with `import`: use --resume to continue an \
-                 interrupted import",
-            ));
-        }
-        if !dry_run {
-            context.writable()?;
-        }
-        let path = args.file.as_deref().ok_or_else(|| usage("no file specified"))?;
+        let path = check_start(context, args.file.as_deref(), args.errors.as_deref(), dry_run)?;
 
         let layout = layout_from_flags(context, args);
         check_format_flags(args, &layout)?;
@@ -114,21 +117,78 @@ impl<'a> Source<'a> {
             .check(args.kind.columns(), args.kind.name())
             .map_err(|error| csv_error(path, error))?;
 
-        let bytes = read_source(args.kind, path)?;
-        if args.errors.as_ref().is_some_and(|errors| is_same_file(errors, path)) {
-            return Err(usage(
-                "--errors would overwrite the file being imported: specify a different file",
-            ));
-        }
+        Self::new(path, read_source(args.kind, path)?, layout, args.sha256.as_deref())
+    }
 
+    /// Fails if the file's SHA-256 is not the expected one.
+    fn new(
+        path: &'a Path,
+        bytes: Vec<u8>,
+        layout: Layout,
+        expected: Option<&str>,
+    ) -> Result<Self, CliError> {
         let sha256 = digest(&bytes);
-        if args.sha256.as_ref().is_some_and(|expected| *expected != sha256) {
+        if expected.is_some_and(|expected| expected != sha256) {
             return Err(file_error(
                 path,
                 "the file has changed since the dry run: repeat the dry run",
             ));
         }
         Ok(Self { path, bytes, sha256, layout })
+    }
+}
+
+/// Checks the flags that every new import has, and returns its file.
+fn check_start<'a>(
+    context: &Context<'_>,
+    file: Option<&'a Path>,
+    errors: Option<&Path>,
+    dry_run: bool,
+) -> Result<&'a Path, CliError> {
+    if context.common.request_id.is_some() {
+        return Err(usage(
+            "--request-id cannot be used with `import`: use --resume to continue an interrupted \
+             import",
+        ));
+    }
+    if !dry_run {
+        context.writable()?;
+    }
+
+    let path = file.ok_or_else(|| usage("no file specified"))?;
+    if errors.is_some_and(|errors| is_same_file(errors, path)) {
+        return Err(usage(
+            "--errors would overwrite the file being imported: specify a different file",
+        ));
+    }
+    Ok(path)
+}
+
+/// A valid file, as the batches that import it.
+struct Prepared {
+    /// The word that follows `import`.
+    kind: &'static str,
+    /// The plural for the keys that the notes count.
+    noun: &'static str,
+    batches: Vec<Batch>,
+    previews: Previews,
+    notes: Notes,
+    /// The options and answers, if the file is a matrix.
+    matrix: Option<MatrixChoices>,
+}
+
+impl Prepared {
+    fn of_rows(file: ParsedFile, batches: Vec<Batch>) -> Self {
+        let previews = Previews::new(&file, &batches);
+        let kind = file.kind;
+        Self {
+            kind: kind.name(),
+            noun: kind.noun(),
+            batches,
+            previews,
+            notes: file.notes,
+            matrix: None,
+        }
     }
 }
 
@@ -140,6 +200,7 @@ fn layout_from_flags(context: &Context<'_>, args: &Import) -> Layout {
         time_zone_aliases: args.time_zone_alias.clone(),
         deferral: deferral(context),
         labels: (&args.labels).into(),
+        places: args.places.into(),
         syntax: if args.corrections.is_some() { OptionSyntax::Form } else { OptionSyntax::Flags },
         ..Layout::from(&args.layout)
     }
@@ -216,17 +277,28 @@ async fn start(
     if batches.is_empty() && file.notes.rows == 0 && !dry_run {
         return Ok(ImportResult::Empty(EmptyFile::new(source.path)));
     }
+    let prepared = Prepared::of_rows(file, batches);
+    apply(context, source, prepared, args.expect.as_deref(), dry_run, out).await
+}
+
+/// Previews, confirms and submits a valid file. `expect` is the digest of an earlier dry run.
+async fn apply(
+    context: &Context<'_>,
+    source: &Source<'_>,
+    prepared: Prepared,
+    expect: Option<&str>,
+    dry_run: bool,
+    out: &mut Out<'_>,
+) -> Result<ImportResult, CliError> {
+    let Prepared { noun, batches, previews, notes, .. } = &prepared;
     if !out.json {
-        for line in file.notes.lines(args.kind.noun()) {
-            out.note(&line)?;
-        }
+        notes.lines(noun).iter().try_for_each(|line| out.note(line))?;
     }
 
     // Rows that are valid one by one may still break a rule together, such as AG-26.
     let commands: Vec<Command> = batches.iter().map(|batch| batch.command.clone()).collect();
-    let previews = Previews::new(&file, &batches);
-    let sent = send::as_sent(context, &commands, &previews)?;
-    let preview = preview(context, &sent, &file.notes).await?;
+    let sent = send::as_sent(context, &commands, previews)?;
+    let preview = preview(context, &sent, notes).await?;
     if preview.is_none()
         && let Some(rejection) = previews.validate(context, &sent).await?
     {
@@ -234,39 +306,39 @@ async fn start(
     }
 
     if dry_run {
-        return Ok(dry_run_result(file, batches.len(), preview));
+        return Ok(dry_run_result(prepared, preview));
     }
     if let Some((_, body)) = preview.as_ref().and_then(|preview| preview.rejected.as_ref()) {
         return Ok(ImportResult::Refused(Refusal(body.clone())));
     }
-    confirm_import(context, args, &commands, preview.as_ref(), &file.notes, out).await?;
+    let options = WriteOptions {
+        show_impact: true,
+        expect,
+        warnings: &notes.warnings,
+        pruned: &policy_file::pruned(&commands, source.layout.openapi.prune),
+        ..WriteOptions::default()
+    };
+    confirm_import(context, &commands, preview.as_ref(), options, out).await?;
 
-    let job = new_job(context, &file, org, source, &batches).await?;
+    let job = new_job(context, source, &prepared).await?;
     let impact = preview.map(|preview| ImpactReport::from(&preview.impact));
-    send::submit_remaining(context, job, &batches, file, impact, out).await
+    send::submit_remaining(context, job, prepared, impact, out).await
 }
 
 /// Fails if the preview is not the one that the dry run showed, or if the user declines.
 async fn confirm_import(
     context: &Context<'_>,
-    args: &Import,
     commands: &[Command],
     preview: Option<&PreviewReply>,
-    notes: &Notes,
+    options: WriteOptions<'_>,
     out: &mut Out<'_>,
 ) -> Result<(), CliError> {
-    let digest = preview.map(|preview| &preview.digest);
-    if args.expect.is_some() && args.expect.as_ref() != digest {
+    let digest = preview.map(|preview| preview.digest.as_str());
+    if options.expect.is_some() && options.expect != digest {
         let message = "the change or its impact differs from the dry run: repeat the dry run";
         return Err(CliError::Local(message.to_owned()));
     }
 
-    let options = WriteOptions {
-        show_impact: true,
-        warnings: &notes.warnings,
-        pruned: &policy_file::pruned(commands, args.openapi.prune),
-        ..WriteOptions::default()
-    };
     match preview {
         Some(preview) => confirm::review(context, commands, preview, options, out).await,
         None => confirm::without_preview(context, commands, options, out).await,
@@ -287,14 +359,15 @@ async fn preview(
     Ok(Some(reply))
 }
 
-fn dry_run_result(file: ParsedFile, batches: usize, preview: Option<PreviewReply>) -> ImportResult {
-    let notes = file.notes;
+fn dry_run_result(prepared: Prepared, preview: Option<PreviewReply>) -> ImportResult {
+    let batches = prepared.batches.len();
+    let notes = prepared.notes;
     match preview.map(PreviewResult) {
         Some(preview) => ImportResult::Previewed(Box::new(Previewed { preview, batches, notes })),
         None => {
             let message = format!(
                 "no validation errors in {}, but {TOO_LARGE}",
-                counted(notes.keys, file.kind.noun().trim_end_matches('s'))
+                counted(notes.keys, prepared.noun.trim_end_matches('s'))
             );
             ImportResult::Validated(Box::new(Validated {
                 message,
@@ -308,10 +381,8 @@ fn dry_run_result(file: ParsedFile, batches: usize, preview: Option<PreviewReply
 
 async fn new_job(
     context: &Context<'_>,
-    file: &ParsedFile,
-    org: OrgCode,
     source: &Source<'_>,
-    batches: &[Batch],
+    prepared: &Prepared,
 ) -> Result<Job, CliError> {
     let layout = &source.layout;
     let absolute = fs::canonicalize(source.path).ok().filter(|_| !is_stdin(source.path));
@@ -322,8 +393,8 @@ async fn new_job(
         flags: context.common.flags(),
         proposing: context.proposing.is_some(),
         due: context.scheduling.map(|due| due.at),
-        kind: file.kind.name().to_owned(),
-        org,
+        kind: prepared.kind.to_owned(),
+        org: context.org().await?,
         file: absolute.unwrap_or_else(|| source.path.to_owned()),
         sha256: source.sha256.clone(),
         maps: layout.maps.iter().map(|map| format!("{}={}", map.ours, map.theirs)).collect(),
@@ -332,14 +403,16 @@ async fn new_job(
         users: layout.users.clone(),
         daily_hours: layout.daily_hours,
         labels: layout.labels.clone(),
+        places: layout.places,
         delimiter: layout.delimiter.map(char::from),
         encoding: layout.encoding.map(|encoding| encoding.name().to_owned()),
         sheet: layout.sheet.clone(),
         hidden_rows: layout.hidden_rows,
         time_zone_aliases: layout.time_zone_aliases.clone(),
-        openapi: (file.kind == ImportKind::OpenApi).then(|| layout.openapi.clone()),
+        openapi: (prepared.kind == ImportKind::OpenApi.name()).then(|| layout.openapi.clone()),
+        matrix: prepared.matrix.clone(),
         reason: context.common.reason.clone(),
-        batches: batches.len(),
+        batches: prepared.batches.len(),
         applied: 0,
         replaced: 0,
         attempt: 0,

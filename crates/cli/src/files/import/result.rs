@@ -78,6 +78,9 @@ pub(crate) struct InvalidFile {
     assumed: Vec<String>,
     #[serde(skip)]
     unused_columns: Option<String>,
+    /// The options that settle many of the errors at once.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) remedies: Vec<String>,
 }
 
 /// An error in a named file.
@@ -117,6 +120,7 @@ impl InvalidFile {
             path: path.to_owned(),
             assumed: notes.describe_header(),
             unused_columns: notes.describe_unused_columns(),
+            remedies: Vec::new(),
         }
     }
 
@@ -157,6 +161,7 @@ impl Render for InvalidFile {
                 "and {omitted} more like these: use --errors FILE to save all errors"
             ));
         }
+        self.remedies.iter().for_each(|remedy| text.note(remedy.clone()));
     }
 
     fn exit(&self) -> Exit {

@@ -1,8 +1,12 @@
-//! Resumes an interrupted import with the same file, batches and request IDs. A list of users is
-//! planned again instead, because its batches depend on what is already applied.
+//! Resumes an interrupted import with the same file, batches and request IDs. A list of users or a
+//! matrix is planned again instead, because its batches depend on what is already applied.
+
+use std::path::{Path, PathBuf};
 
 use bailiwick_admin::import::limits::Limits;
-use bailiwick_admin::import::{self, ImportError, ImportKind, Layout, OptionSyntax, ParsedFile};
+use bailiwick_admin::import::{
+    self, Batch, ImportError, ImportKind, Layout, OptionSyntax, ParsedFile,
+};
 use bailiwick_admin::parse::{ParseError, parse_default, parse_encoding, parse_map};
 use bailiwick_policy::ids::RequestId;
 use bailiwick_policy::limits::REQUEST_KEPT_MS;
@@ -10,7 +14,7 @@ use bailiwick_rpc::call::WhoAmIRequest;
 
 use super::job::Job;
 use super::result::ImportResult;
-use super::{deferral, digest, jobs_directory, read_source, send};
+use super::{Prepared, deferral, digest, jobs_directory, read_source, send};
 use crate::args::Import;
 use crate::context::Context;
 use crate::exit::CliError;
@@ -23,27 +27,10 @@ pub(super) async fn resume(
     id: RequestId,
     out: &mut Out<'_>,
 ) -> Result<ImportResult, CliError> {
-    context.writable()?;
-    let mut job = Job::load(&jobs_directory(context.api)?, id)?;
-    check_resumable(context, &job, args.kind.name()).await?;
-
-    if args.file.is_none() && job.read_stdin() {
-        return Err(CliError::Usage(format!(
-            "job {id} read standard input: pipe the same file into `{}`",
-            job.resume()
-        )));
-    }
-    let path = args.file.as_deref().unwrap_or(&job.file);
-    let bytes = read_source(args.kind, path)?;
-    if digest(&bytes) != job.sha256 {
-        return Err(file_error(
-            path,
-            format!("the file has changed since job {id} started: {}", restart_advice(&job)),
-        ));
-    }
-
-    let mut layout = layout_from_job(&job).map_err(|error| CliError::Local(error.to_string()))?;
-    layout.deferral = deferral(context);
+    let read = |path: &Path| read_source(args.kind, path);
+    let Reopened { mut job, path, bytes, mut layout } =
+        reopen(context, id, args.kind.name(), args.file.as_deref(), read).await?;
+    let path = path.as_path();
     if layout.openapi.prune {
         return Err(CliError::Usage(format!(
             "cannot resume job {id}, because --prune could now remove other endpoints: import the \
@@ -67,6 +54,64 @@ pub(super) async fn resume(
         ));
     }
 
+    adopt_batches(&mut job, &mut batches, is_replanned)?;
+
+    // A sync finds its leavers in the current state, so there may be more than at its start.
+    if !batches.is_empty() {
+        file.check_leavers(&layout).map_err(|error| csv_error(path, error))?;
+    }
+
+    send::submit_remaining(context, job, Prepared::of_rows(file, batches), None, out).await
+}
+
+/// An interrupted job, with its file.
+pub(super) struct Reopened {
+    pub job: Job,
+    pub path: PathBuf,
+    pub bytes: Vec<u8>,
+    pub layout: Layout,
+}
+
+/// Loads a job that can be resumed, and reads its file, which must be unchanged.
+pub(super) async fn reopen(
+    context: &Context<'_>,
+    id: RequestId,
+    kind: &str,
+    file: Option<&Path>,
+    read: impl FnOnce(&Path) -> Result<Vec<u8>, CliError>,
+) -> Result<Reopened, CliError> {
+    context.writable()?;
+    let job = Job::load(&jobs_directory(context.api)?, id)?;
+    check_resumable(context, &job, kind).await?;
+
+    if file.is_none() && job.read_stdin() {
+        return Err(CliError::Usage(format!(
+            "job {id} read standard input: pipe the same file into `{}`",
+            job.resume()
+        )));
+    }
+    let path = file.unwrap_or(&job.file).to_owned();
+    let bytes = read(&path)?;
+    if digest(&bytes) != job.sha256 {
+        return Err(file_error(
+            &path,
+            format!("the file has changed since job {id} started: {}", restart_advice(&job)),
+        ));
+    }
+
+    let mut layout = layout_from_job(&job).map_err(|error| CliError::Local(error.to_string()))?;
+    layout.deferral = deferral(context);
+    Ok(Reopened { job, path, bytes, layout })
+}
+
+/// Continues a job with the batches that its file has now. Unless they are planned afresh, they must
+/// be those that the job started with.
+pub(super) fn adopt_batches(
+    job: &mut Job,
+    batches: &mut Vec<Batch>,
+    is_replanned: bool,
+) -> Result<(), CliError> {
+    let id = job.job;
     if is_replanned {
         // The new plan skips all request IDs of the old one. The cluster would answer a used ID
         // with its earlier outcome, and not apply the new batch.
@@ -80,16 +125,10 @@ pub(super) async fn resume(
         return Err(CliError::Local(format!(
             "cannot resume job {id}: the file now splits into different batches, because some \
              of its changes have been made since, or the client version has changed; {}",
-            restart_advice(&job)
+            restart_advice(job)
         )));
     }
-
-    // A sync finds its leavers in the current state, so there may be more than at its start.
-    if !batches.is_empty() {
-        file.check_leavers(&layout).map_err(|error| csv_error(path, error))?;
-    }
-
-    send::submit_remaining(context, job, &batches, file, None, out).await
+    Ok(())
 }
 
 /// Compares a list of users with the current state, which includes every committed batch, whether
@@ -155,6 +194,7 @@ fn layout_from_job(job: &Job) -> Result<Layout, ParseError> {
         daily_hours: job.daily_hours,
         deferral: None,
         labels: job.labels.clone(),
+        places: job.places,
         syntax: OptionSyntax::Flags,
         survey: None,
         delimiter: job.delimiter.and_then(|delimiter| u8::try_from(delimiter).ok()),

@@ -6,15 +6,15 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use bailiwick_admin::backend::SubmitOutcome;
-use bailiwick_admin::import::{Batch, ParsedFile, Previews};
+use bailiwick_admin::import::Previews;
 use bailiwick_admin::request_id;
 use bailiwick_admin::results::change::ImpactReport;
 use bailiwick_policy::command::Command;
 use bailiwick_policy::impact::counted;
 
 use super::job::Job;
-use super::jobs_directory;
 use super::result::{Completed, ImportResult, Stopped};
+use super::{Prepared, jobs_directory};
 use crate::context::Context;
 use crate::exit::CliError;
 use crate::output::out::Out;
@@ -38,25 +38,27 @@ pub(super) fn as_sent(
 pub(super) async fn submit_remaining(
     context: &Context<'_>,
     mut job: Job,
-    batches: &[Batch],
-    file: ParsedFile,
+    prepared: Prepared,
     impact: Option<ImpactReport>,
     out: &mut Out<'_>,
 ) -> Result<ImportResult, CliError> {
+    let Prepared { batches, previews, notes, matrix, .. } = prepared;
+    let unit = if matrix.is_some() { "cell" } else { "row" };
     let directory = write_job_file(context, &job, out)?;
-    out.note(&describe_job(&job, file.notes.rows))?;
+    out.note(&describe_job(&job, notes.rows))?;
 
     let total = job.batches;
     let started = Instant::now();
     let rows_done: usize = batches.iter().take(job.applied).map(|batch| batch.rows.len()).sum();
-    let progress = Progress::new(rows_done as u64, file.rows.len() as u64, "rows", out);
-    let suspensions = Previews::new(&file, batches).suspensions;
+    let rows_total: usize = batches.iter().map(|batch| batch.rows.len()).sum();
+    let progress = Progress::new(rows_done as u64, rows_total as u64, &format!("{unit}s"), out);
+    let suspensions = previews.suspensions;
     let unproposed = Context { org: context.org.clone(), proposing: None, ..*context };
 
     let mut any_changed = false;
-    let mut all_warnings = file.notes.warnings.clone();
+    let mut all_warnings = notes.warnings.clone();
     let mut last_commit = None;
-    for (number, batch) in (1..).zip(batches).skip(job.applied) {
+    for (number, batch) in (1..).zip(&batches).skip(job.applied) {
         let id = request_id::for_import_batch(job.job, job.replaced + number, job.attempt);
         let context = if number <= suspensions { &unproposed } else { context };
         let outcome =
@@ -91,7 +93,7 @@ pub(super) async fn submit_remaining(
         update_job_file(&job, directory.as_deref(), out)?;
 
         let rows = batch.rows.len() as u64;
-        let content = describe_batch(rows, number <= suspensions);
+        let content = describe_batch(rows, unit, number <= suspensions);
         let line = format!("batch {number} of {total}: {content}, revision {revision}");
         progress.batch(&line, rows, out)?;
         if let Some(on_batch) = out.on_batch {
@@ -114,7 +116,7 @@ pub(super) async fn submit_remaining(
         changed: any_changed,
         impact,
         warnings: all_warnings,
-        notes: file.notes,
+        notes,
         elapsed_ms: u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX),
     })))
 }
@@ -156,10 +158,10 @@ fn describe_job(job: &Job, rows: u64) -> String {
     )
 }
 
-fn describe_batch(rows: u64, has_suspensions: bool) -> String {
+fn describe_batch(rows: u64, unit: &str, has_suspensions: bool) -> String {
     match rows {
         _ if has_suspensions => "suspensions".to_owned(),
         0 => "related changes".to_owned(),
-        _ => counted(rows, "row"),
+        _ => counted(rows, unit),
     }
 }

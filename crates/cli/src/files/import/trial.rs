@@ -12,6 +12,7 @@ use crate::args::Import;
 use crate::context::Context;
 use crate::exit::CliError;
 use crate::output::out::Out;
+use crate::write::action::Imported;
 
 /// Maximum number of leading rows, and of errors, that are kept for display.
 const SHOWN_MAX: usize = 1_000;
@@ -69,6 +70,7 @@ pub(crate) async fn run(
     args.layout.maps.clone_from(&survey.layout.maps);
     args.layout.ignored.clone_from(&survey.layout.ignored);
     args.labels.label.clone_from(&survey.layout.labels.named);
+    args.places = survey.layout.places.into();
 
     let verdict = if survey.missing.is_empty() {
         dry_run(context, args, &survey, out).await?
@@ -91,7 +93,7 @@ async fn dry_run(
     survey: &Survey,
     out: &mut Out<'_>,
 ) -> Result<Verdict, CliError> {
-    let (result, tried) = import(context, &args, true, out).await?;
+    let (result, tried) = import(context, Imported::Rows(&args), true, out).await?;
 
     let (notes, batches, preview) = match result {
         ImportResult::Previewed(it) => (it.notes, it.batches, Some(it.preview.0)),

@@ -10,7 +10,7 @@ use bailiwick_rpc::api::{AuditEntry, AuditQuery, FeedStart};
 use bailiwick_rpc::call::WhoAmIRequest;
 
 use super::feed::{Feed, Line};
-use super::{COLUMNS, query, table_rows};
+use super::{query, sentences, table_rows};
 use crate::args::AuditFilter;
 use crate::context::Context;
 use crate::escape::safe_json;
@@ -100,7 +100,7 @@ pub(crate) async fn export(
     if is_csv && let Some(to) = &mut to {
         // Without a byte order mark, some spreadsheets assume a legacy encoding.
         to.write("\u{feff}".as_bytes())?;
-        to.write(&to_csv(&[COLUMNS.map(str::to_owned).to_vec()])?)?;
+        to.write(&to_csv(&[sentences::csv_columns().into_iter().map(str::to_owned).collect()])?)?;
     }
 
     let mut count = 0u64;
@@ -110,21 +110,24 @@ pub(crate) async fn export(
         let page = feed.next_page(context.api, usize::MAX, false).await?;
         page.notes.iter().try_for_each(|note| out.note(note))?;
         has_more = page.has_more;
-        for line in page.lines {
+        count += page.lines.len() as u64;
+        for line in &page.lines {
             if note_missing(&line.entry, out)? {
                 exit = Exit::Failed;
             }
-            let bytes = if is_csv {
-                let record = AuditRecord::with_events(&line.entry, &line.events);
-                to_csv(&table_rows(&record, object.as_ref()))?
-            } else {
-                format!("{}\n", safe_json(&to_json(line))).into_bytes()
-            };
-            match &mut to {
-                Some(to) => to.write(&bytes)?,
-                None => out.raw(&bytes)?,
-            }
-            count += 1;
+        }
+
+        let bytes = if is_csv {
+            let record = |line: &Line| AuditRecord::with_events(&line.entry, &line.events);
+            let records = Vec::from_iter(page.lines.iter().map(record));
+            to_csv(&sentences::csv_rows(context.api, &records, object.as_ref()).await?)?
+        } else {
+            let lines = page.lines.into_iter().map(|line| safe_json(&to_json(line)) + "\n");
+            lines.collect::<String>().into_bytes()
+        };
+        match &mut to {
+            Some(to) => to.write(&bytes)?,
+            None => out.raw(&bytes)?,
         }
     }
     if let Some(to) = to {

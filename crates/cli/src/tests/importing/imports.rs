@@ -44,8 +44,8 @@ fn ag_40_five_faults_each_by_line_column_and_cause_and_nothing_is_applied() {
     let seen = bailiwick(&fake, &format!("import stores {name} --errors {}", errors.display()));
     assert_eq!(seen.exit, Exit::Failed);
     let expected = [
-        "4: code: invalid store code `Pop 3`: must start with a lower-case letter or a digit",
-        "6: zone: zone `nrth` not found",
+        "4: code: invalid store code `Pop 3`: must contain only letters, digits, `.`, `_` and `-`",
+        "6: zone: zone `nrth` not found; to create it, add `--create-zones`",
         "8: code: duplicate `pop-2`: line 3 has a different name, external_ids, latitude, \
          longitude",
         "9: concept: the row has only 4 of 10 columns",
@@ -394,7 +394,7 @@ fn words_that_do_not_fit_the_file_are_usage() {
 #[test]
 fn what_a_file_shows_by_itself_is_told_even_without_a_cluster() {
     let fake = Fake::acme();
-    let path = file(&fake, "s.csv", "code,name\nA,a\nb,B\n");
+    let path = file(&fake, "s.csv", "code,name\n-a,a\nb,B\n");
     let gone = || crate::api::CallError::NoNode("no node answered in time".to_owned());
     fake.faults.borrow_mut().extend([gone(), gone()]);
     let seen = bailiwick(&fake, &format!("--org acme import stores {path}"));
@@ -405,7 +405,7 @@ fn what_a_file_shows_by_itself_is_told_even_without_a_cluster() {
             format!(
                 "could not validate the remaining rows against the cluster: no node answered in \
                  time\n1 validation error: nothing was applied\n{path}:2: code: invalid store code \
-                 `A`: must start with a lower-case letter or a digit\n"
+                 `-a`: must start with a letter or a digit\n"
             )
         )
     );

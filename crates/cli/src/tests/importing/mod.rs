@@ -3,8 +3,11 @@
 pub(crate) mod exchange;
 pub(crate) mod import_options;
 pub(crate) mod imports;
+mod matrices;
+mod matrix_round_trip;
 pub(crate) mod mistakes;
 mod openapi;
+mod raw_lists;
 mod removed_users;
 pub(crate) mod staff_lists;
 pub(crate) mod staff_sync;

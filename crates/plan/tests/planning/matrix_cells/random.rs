@@ -59,7 +59,11 @@ fn narrowing() -> impl Strategy<Value = Narrow> {
 }
 
 /// Whether the levels that were asked for cannot go with the endpoints that were asked for.
-fn contradicts(levels: Levels, asked: &BTreeMap<(&str, Levels), bool>, old: Option<&Narrow>) -> bool {
+fn contradicts(
+    levels: Levels,
+    asked: &BTreeMap<(&str, Levels), bool>,
+    old: Option<&Narrow>,
+) -> bool {
     let is_off = |call: &str| {
         asked.iter().any(|((it, needed), on)| *it == call && !on && levels.intersects(*needed))
     };

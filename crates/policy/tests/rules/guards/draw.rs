@@ -189,7 +189,8 @@ impl Draw<'_> {
         let control = id(pick(self.rng, &["orders", "stock"]));
         let levels = if held { Levels::all() } else { Levels::R };
 
-        let (column, cell) = match pick(self.rng, &["level", "endpoint", "scope", "set", "control"]) {
+        let (column, cell) = match pick(self.rng, &["level", "endpoint", "scope", "set", "control"])
+        {
             "level" => (Column::Group(id("old")), put(resource("Webhooks"), levels)),
             "endpoint" => (Column::Group(id("old")), put(Endpoint(id("GET /v2/webhooks")), held)),
             "scope" => (Column::Control(control), put(Scope(id("order.order_manage")), held)),

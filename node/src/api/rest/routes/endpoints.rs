@@ -5,6 +5,7 @@ use std::sync::Arc;
 use bailiwick_policy::access::{Class, Level};
 use bailiwick_policy::command::{Command, EndpointRow, Field, PutMode};
 use bailiwick_policy::ids::{EndpointId, ObjectId, OrgCode, ResourceId, ScopeId};
+use bailiwick_policy::model::method;
 use bailiwick_policy::name::Name;
 use bailiwick_policy::object::Routes;
 use bailiwick_policy::permission::Permission;
@@ -171,7 +172,7 @@ impl Editable for Endpoints {
 
     fn replace(edits: &mut Edits<'_>, current: &Entry, body: EndpointBody) -> Result<(), Problem> {
         let Item::Endpoint { endpoint } = &current.item else { return Err(unexpected(current)) };
-        immutable("method", !body.method.eq_ignore_ascii_case(&endpoint.method))?;
+        immutable("method", method::normalize(&body.method) != *endpoint.method)?;
         let is_same = body.path == endpoint.template
             || endpoint_id(&body.method, &body.path)
                 .is_ok_and(|(_, template)| *template.shown == *endpoint.template);
@@ -193,7 +194,7 @@ impl EndpointBody {
         };
         let permissions: Result<Vec<_>, _> =
             self.permissions.iter().enumerate().map(parse).collect();
-        let by_method = Level::of_method(&self.method.trim().to_ascii_uppercase());
+        let by_method = Level::of_method(&method::normalize(&self.method));
         Ok(EndpointRow {
             resource: replacing(self.resource.map(|it| it.0)),
             class: Some(self.class.map_or(Class::Data, Into::into)),

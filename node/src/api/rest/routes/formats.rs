@@ -7,6 +7,7 @@ use bailiwick_admin::backend::CallError;
 use bailiwick_admin::import::{HiddenRows, ImportError, Layout, OptionSyntax, causes};
 use bailiwick_admin::parse::{parse_default, parse_delimiter, parse_encoding, parse_map};
 use bailiwick_admin::policy_file::PolicyFileError;
+use bailiwick_policy::document::SelectionError;
 use bailiwick_rpc::api::ApiError;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -19,11 +20,12 @@ use crate::api::rest::{Call, Describe, Paging, Problem};
 use crate::service::{Exported, FileError};
 
 pub const CSV: &str = "text/csv";
+pub const XLSX: &str = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet";
 /// The media types of a table. They only admit the request: the content decides how it is read.
 const TABLE_TYPES: [&str; 7] = [
     CSV,
     "text/tab-separated-values",
-    "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet",
+    XLSX,
     "application/vnd.ms-excel.sheet.macroenabled.12",
     "application/vnd.ms-excel",
     "application/vnd.oasis.opendocument.spreadsheet",
@@ -121,7 +123,7 @@ impl CsvLayout {
     }
 }
 
-fn delimiter(text: Option<String>) -> Result<Option<u8>, Problem> {
+pub fn delimiter(text: Option<String>) -> Result<Option<u8>, Problem> {
     let delimiter = text.as_deref().map(parse_delimiter).transpose();
     delimiter.map_err(|error| Problem::invalid("delimiter", error))
 }
@@ -190,6 +192,9 @@ impl From<FileError> for Problem {
                 let remedy = match error {
                     PolicyFileError::OtherOrg { .. } => {
                         ", or pass `from_other_org=true` to copy it"
+                    }
+                    PolicyFileError::Selection(SelectionError::Differs(_)) => {
+                        "; align them, or pass `force=true` to accept that"
                     }
                     PolicyFileError::InterimAccess => {
                         ", or pass `allow_interim_access=true` to accept that"

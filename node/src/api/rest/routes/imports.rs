@@ -5,7 +5,8 @@ use axum::response::Response;
 use bailiwick_admin::export::ExportKind;
 use bailiwick_admin::import::openapi::{Options, parse_path, parse_prefix};
 use bailiwick_admin::import::{
-    DateOrder, ImportKind, LabelOptions, Layout, OptionSyntax, Provider, SyncOptions, UserOptions,
+    DateOrder, ImportKind, LabelOptions, Layout, OptionSyntax, PlaceOptions, Provider, SyncOptions,
+    UserOptions,
 };
 use bailiwick_policy::ids::GroupId;
 use bailiwick_policy::report::list::GroupFilter;
@@ -96,6 +97,15 @@ struct RowOptions {
     /// For stores, keeps every column that is neither read nor ignored as a label.
     #[serde(default)]
     all_labels: bool,
+    /// For stores, zones and concepts, makes each missing code from the name.
+    #[serde(default)]
+    code_from_name: bool,
+    /// For stores, creates the zones that do not exist yet.
+    #[serde(default)]
+    create_zones: bool,
+    /// For stores, creates the concepts that do not exist yet.
+    #[serde(default)]
+    create_concepts: bool,
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -227,6 +237,11 @@ async fn import_csv(
     let layout = Layout {
         users: options.for_users()?,
         labels: LabelOptions { named: options.label, all: options.all_labels },
+        places: PlaceOptions {
+            code_from_name: options.code_from_name,
+            create_zones: options.create_zones,
+            create_concepts: options.create_concepts,
+        },
         daily_hours: options.daily_hours,
         time_zone_aliases: parse_each("time_zone_alias", &options.time_zone_alias)?,
         deferral: write.deferral(),

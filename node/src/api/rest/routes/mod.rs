@@ -12,6 +12,7 @@ mod formats;
 mod generated_ids;
 mod identity;
 mod imports;
+mod matrix_import;
 mod orgs;
 mod places;
 mod policy_files;
@@ -75,5 +76,6 @@ pub fn register(api: &mut Api) {
     schedules::register(api);
     policy_files::register(api);
     imports::register(api);
+    matrix_import::register(api);
     ccadmin::register(api);
 }

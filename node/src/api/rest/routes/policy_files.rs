@@ -7,6 +7,7 @@ use axum::response::Response;
 use bailiwick_admin::policy_file::{ApplyOptions, PolicyFileError};
 use bailiwick_admin::policy_tests::{Outcome, TestReport};
 use bailiwick_rpc::api::At;
+use bailiwick_rpc::call::SelectionRequest;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
@@ -15,7 +16,7 @@ use super::formats::{self, YAML};
 use crate::api::rest::table::JSON;
 use crate::api::rest::write::{Confirmation, FileWritten};
 use crate::api::rest::{Api, Call, Consistency, Json, Org, Problem, Query, Write};
-use crate::service::{ExportFormat, FileError, UPLOAD_BYTES_MAX};
+use crate::service::{ExportFormat, Exported, FileError, UPLOAD_BYTES_MAX};
 
 pub fn register(api: &mut Api) {
     let path = |rest: &str| format!("/v1/orgs/{{org}}/policy{rest}");
@@ -46,6 +47,10 @@ struct ExportQuery {
     /// Omits the users, so that applying the file leaves them as they are.
     #[serde(default)]
     without_people: bool,
+    /// Exports only this object, as `KIND:NAME`, with what it depends on, for another organisation.
+    /// The kinds are `access-group`, `permission-set`, `access-control`, `role` and `rule`.
+    #[serde(default)]
+    only: Vec<String>,
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -60,7 +65,8 @@ struct ApplyQuery {
     /// Removes the objects that a section of the file omits.
     #[serde(default)]
     prune: bool,
-    /// Removes endpoints even if a broader endpoint would then permit their calls.
+    /// Removes endpoints even if a broader endpoint would then permit their calls, and copies a
+    /// selection even if it then grants other access than at its source.
     #[serde(default)]
     force: bool,
     /// Accepts the export of another organisation. This one keeps its name and its owners.
@@ -92,8 +98,14 @@ async fn export(
         Some(PolicyFormat::Json) | None => (ExportFormat::Json, JSON),
         Some(PolicyFormat::Yaml) => (ExportFormat::Yaml, YAML),
     };
-    let file =
-        call.service().export_policy(call.caller(), org, at, format, query.without_people).await?;
+    let file = if query.only.is_empty() {
+        call.service().export_policy(call.caller(), org, at, format, query.without_people).await?
+    } else {
+        let as_json = matches!(format, ExportFormat::Json);
+        let request = SelectionRequest::new(Some(org), query.only, as_json, at);
+        let reply = call.service().read(call.caller(), request).await?;
+        Exported { content: reply.text.into_bytes(), revision: reply.revision, is_partial: false }
+    };
     Ok(formats::download(&call, media_type, file))
 }
 

@@ -43,6 +43,56 @@ async fn applying_an_export_changes_nothing() {
 }
 
 #[tokio::test]
+async fn an_edited_matrix_is_imported_once_and_its_conflicts_name_their_remedy() {
+    let node = shop().await;
+    let matrix = "GET matrices/groups_data?columns=Reader&rows=Orders";
+    let workbook = node.call(&format!("{matrix}&format=xlsx")).await.expect(200);
+    assert!(workbook.header("content-type").ends_with("spreadsheetml.sheet"));
+    assert!(workbook.text.starts_with("PK"));
+
+    let export = node.call(&format!("{matrix}&format=csv&origin=true")).await.expect(200).text;
+    let edited = |levels: &str| export.replace("Orders,Read", &format!("Orders,{levels}"));
+    let cell =
+        async || node.call(matrix).await.json["rows"][0]["cells"]["reader"]["access"].clone();
+
+    let preview = post(&node, "imports/matrix?dry_run=true", edited("RW")).await.expect(200);
+    assert_eq!((&preview.json["changes_total"], cell().await), (&json!(1), json!(["read"])));
+    for is_changed in [true, false] {
+        let result = post(&node, "imports/matrix", edited("RW")).await.expect(200);
+        assert_eq!(result.json["changed"], is_changed);
+        assert_eq!(cell().await, json!(["read", "write"]));
+    }
+
+    let conflict = post(&node, "imports/matrix", edited("W")).await.problem(422, "import_faulty");
+    assert_eq!(conflict.json["errors"][0]["code"], "cell_conflict");
+    assert!(conflict.text.contains("`conflicts=overwrite`"), "{conflict:?}");
+    post(&node, "imports/matrix?conflicts=overwrite&propose=true", edited("W")).await.expect(202);
+    assert_eq!(cell().await, json!(["read", "write"]));
+    post(&node, "imports/matrix?conflicts=overwrite", edited("W")).await.expect(200);
+    assert_eq!(cell().await, json!(["write"]));
+
+    let foreign = "Resource,Night shift\nOrders,R\n";
+    let unknown = post(&node, "imports/matrix", foreign).await.problem(422, "import_faulty");
+    assert!(unknown.text.contains("`create=Night%20shift`"), "{unknown:?}");
+    post(&node, "imports/matrix?create=Night%20shift", foreign).await.expect(200);
+    node.call("GET access-groups/night-shift").await.expect(200);
+    post(&node, "imports/matrix?kind=cats", foreign).await.invalid("kind");
+}
+
+#[tokio::test]
+async fn a_selection_has_only_its_objects_and_applies_as_it_is() {
+    let node = shop().await;
+    let export = node.call("GET policy?only=access-group:reader").await.expect(200);
+    assert!(export.json["access-groups"]["reader"].is_object() && export.json["stores"].is_null());
+
+    let file = export.text;
+    assert_eq!(post(&node, "policy/apply", file.clone()).await.expect(200).json["changed"], false);
+    post(&node, "policy/apply?prune=true", file).await.problem(422, "invalid_selection");
+    node.call("GET policy?only=access-group:reader&only=role:nothing").await.expect(404);
+    node.call("GET policy?only=store:s1").await.expect(400);
+}
+
+#[tokio::test]
 async fn an_admin_exports_and_changes_only_their_part() {
     let node = shop().await;
     let nora = key_of(&node, "nora").await;

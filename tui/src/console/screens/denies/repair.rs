@@ -91,10 +91,8 @@ fn stage(model: &mut Model, group: &GroupLabel, title: &str, reply: &ExplainRepl
 /// Unstages an earlier repair of the same cell. The new one includes it, and would be overwritten
 /// if the earlier one were applied last.
 fn absorb_earlier(model: &mut Model, edit: &mut Staged) {
-    let earlier = pipeline::unsent(model).find(|staged| {
-        let is_repair = staged.cells.is_none() && staged.words.is_none();
-        is_repair && is_same_cell(&staged.command, &edit.command)
-    });
+    let earlier = pipeline::unsent(model)
+        .find(|staged| staged.words.is_none() && is_same_cell(&staged.command, &edit.command));
     let Some(Staged { id, title, .. }) = earlier.cloned() else { return };
 
     edit.title = format!("{title}; {}", edit.title);

@@ -199,22 +199,6 @@ pub fn groups(model: &Model, overview: &Overview) -> Pane {
     list_pane(model, "Stores per access group", note, lines, empty)
 }
 
-pub fn users(model: &Model, overview: &Overview) -> Pane {
-    let users = overview.users;
-    let types = [
-        ("Standard", "standard", users.standard),
-        ("Admins", "admin", users.admins),
-        ("Owners", "owner", users.owners),
-    ];
-
-    // A type that the caller cannot see must not read as a type that nobody has.
-    let visible = types.into_iter().filter(|(.., users)| *users > 0 || model.sees_all());
-    let lines = visible.map(|(label, kind, users)| {
-        bar_line(model, label.to_owned(), users, Link::Screen(View::Users, format!("kind:{kind}")))
-    });
-    list_pane(model, "Users by type", String::new(), lines.collect(), "No users")
-}
-
 pub fn most_denied(model: &Model, reply: &OverviewReply) -> Pane {
     let theme = &model.theme;
     let mut lines = Vec::new();

@@ -1,4 +1,4 @@
-//! The pane of Home that leads a new organisation through its stores, its people and a first rule.
+//! The pane of Home that leads a new organisation through its endpoints, stores and staff.
 
 use bailiwick_admin::import::ImportKind;
 use bailiwick_policy::report::abilities::Ability;
@@ -19,23 +19,21 @@ const NEW_FOR_MS: u64 = 30 * 24 * 60 * 60 * 1_000;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Step {
+    Endpoints,
     DefaultGroup,
     Stores,
-    UserGroup,
     Staff,
     Rule,
-    OtherFile,
 }
 
-/// Each step with its title and its hint. The default group comes first, because an import of
-/// several stores requires one (AG-26).
-const STEPS: [(Step, &str, &str); 6] = [
+/// Each step with its title and its hint. An access group grants nothing without endpoints, and an
+/// import of several stores requires a default group (AG-26).
+const STEPS: [(Step, &str, &str); 5] = [
+    (Step::Endpoints, "Import your endpoints", "Method, Path, Resource"),
     (Step::DefaultGroup, "Choose the tills' access", "a default access group, such as POS"),
     (Step::Stores, "Import your stores", "Code, Name, Time zone, Tills"),
-    (Step::UserGroup, "Create a user group", "such as Cashiers"),
-    (Step::Staff, "Import your staff", "Name, Email, Store, Group, End date"),
-    (Step::Rule, "Add a first rule", "such as refunds of up to 50"),
-    (Step::OtherFile, "Import another file", "optional: zones (before stores) or endpoints"),
+    (Step::Staff, "Import your staff", "optional: first a user group, then a list"),
+    (Step::Rule, "Add a first rule", "optional: such as refunds of up to 50"),
 ];
 
 pub fn queries(model: &Model) -> Vec<Query> {
@@ -68,6 +66,7 @@ pub fn pane(model: &Model) -> Option<Pane> {
 impl Step {
     pub fn start(self, model: &mut Model) {
         match self {
+            Self::Endpoints => import::open_form(model, Some(ImportKind::Endpoints)),
             Self::DefaultGroup => {
                 Picker::open(
                     model,
@@ -77,23 +76,23 @@ impl Step {
                 );
             }
             Self::Stores => import::open_form(model, Some(ImportKind::Stores)),
-            Self::UserGroup => user_forms::new_group(model),
+            Self::Staff if has_rows(model, USER_GROUPS) == Some(false) => {
+                user_forms::new_group(model);
+            }
             Self::Staff => import::open_form(model, Some(ImportKind::Users)),
             Self::Rule => limits::new_rule(model),
-            Self::OtherFile => import::open_form(model, None),
         }
     }
 
     fn is_done(self, model: &Model) -> bool {
         match self {
+            Self::Endpoints => has_rows(model, ENDPOINTS) == Some(true),
             Self::DefaultGroup => model.default_group().is_some(),
             Self::Stores => model.org_counts.0 > 0,
-            Self::UserGroup => has_rows(model, USER_GROUPS) == Some(true),
             Self::Staff => summary(model)
                 .and_then(|reply| reply.summary.as_ref())
                 .is_some_and(|overview| overview.users.standard > 0),
             Self::Rule => has_rows(model, RULES) == Some(true),
-            Self::OtherFile => false,
         }
     }
 

@@ -22,8 +22,6 @@ const CHARTS_TENTHS: u16 = 3;
 /// The height of the bars and charts of a compact page, with and without room for all lists.
 const TALL_FIGURES_ROWS: u16 = 10;
 const SHORT_FIGURES_ROWS: u16 = 8;
-/// The height of the pane of user types in a compact page.
-const USER_TYPES_ROWS: u16 = 4;
 
 /// The panes in the order in which the cursor visits them, and the place of the traffic charts.
 pub struct Page {
@@ -129,7 +127,7 @@ impl Page {
         let [left, right] = Layout::horizontal([7, 13].map(Constraint::Fill)).areas(rest);
         let mut figures = Vec::new();
         if has_figures(model, overview) {
-            figures.extend([content::groups(model, overview), content::users(model, overview)]);
+            figures.push(content::groups(model, overview));
         }
         figures.push(content::most_denied(model, reply));
         self.add_column(left, figures);
@@ -183,15 +181,13 @@ impl Page {
         overview: &Overview,
     ) {
         let [left, right] = Layout::horizontal([4, 5].map(Constraint::Fill)).spacing(1).areas(area);
-        let [upper, lower] = split_top(right, area.height - USER_TYPES_ROWS);
 
         self.panes.push((left, content::groups(model, overview)));
         if model.sees_all() {
-            self.charts = Some(upper);
+            self.charts = Some(right);
         } else {
-            self.panes.push((upper, content::most_denied(model, reply)));
+            self.panes.push((right, content::most_denied(model, reply)));
         }
-        self.panes.push((lower, content::users(model, overview)));
     }
 
     /// Stacks panes, and skips those that have no room for a line.
@@ -252,7 +248,7 @@ fn split_top(area: Rect, rows: u16) -> [Rect; 2] {
     [Rect { height: rows, ..area }, Rect { y: area.y + rows, height: area.height - rows, ..area }]
 }
 
-/// Whether bars of stores and users say anything. For the manager of one store, they do not.
+/// Whether bars of stores say anything. For the manager of one store, they do not.
 fn has_figures(model: &Model, overview: &Overview) -> bool {
     model.sees_all() || overview.groups.items.iter().map(|group| group.stores).sum::<u64>() > 1
 }

@@ -103,6 +103,8 @@ pub(super) fn use_name(column_use: ColumnUse) -> String {
     match column_use {
         ColumnUse::Skip => "Not imported".to_owned(),
         ColumnUse::Label => "Label".to_owned(),
+        ColumnUse::Creating("name") => "Name and code".to_owned(),
+        ColumnUse::Creating(field) => format!("{} (create new)", capitalised(field)),
         ColumnUse::Field("accessibleEntities") => "Store or place".to_owned(),
         ColumnUse::Field("groupName") => "User group".to_owned(),
         ColumnUse::Field("id") => "User ID".to_owned(),
@@ -155,7 +157,7 @@ fn use_cell(theme: &Theme, column_use: ColumnUse, has_faults: bool) -> Cell {
     let (sign, style) = match column_use {
         _ if has_faults => ("✗", theme.bad),
         ColumnUse::Skip => ("·", theme.dim),
-        ColumnUse::Field(_) | ColumnUse::Label => ("✓", theme.good),
+        ColumnUse::Field(_) | ColumnUse::Creating(_) | ColumnUse::Label => ("✓", theme.good),
     };
     Cell::new(format!("{sign} {}", use_name(column_use)), style)
 }
@@ -196,11 +198,13 @@ fn draw_choices(model: &Model, canvas: &mut Canvas<'_>, area: Rect, trial: &Tria
 /// The remark beside a choice for the column with this header.
 fn choice_note(model: &Model, trial: &Trial, header: &str, choice: ColumnUse) -> String {
     let mut other_columns = trial.columns.iter().filter(|(other, _)| other != header);
-    let current_source = other_columns.find(|(_, column_use)| *column_use == choice);
+    let current_source = other_columns.find(|(_, column_use)| column_use.field() == choice.field());
 
     match (choice, current_source) {
         (ColumnUse::Field(_), Some((other, _))) => format!("now from {other}"),
         (ColumnUse::Field(name), None) if is_required(model, name) => "required".to_owned(),
+        (ColumnUse::Creating("name"), _) => "makes the code from the name".to_owned(),
+        (ColumnUse::Creating(field), _) => format!("creates the missing {field}s"),
         (ColumnUse::Label, _) => "kept for filters".to_owned(),
         _ => String::new(),
     }

@@ -9,9 +9,9 @@ use bailiwick_policy::report::matrix::{
 use ratatui::style::{Modifier, Style};
 use ratatui::text::Span;
 
-use super::grants::CellEdit;
+use super::draft::Draft;
 use super::pane::{Loaded, Located};
-use super::{current, describe, unused};
+use super::{current, describe, edit, unused};
 use crate::console::screens::prelude::*;
 use crate::console::theme::Theme;
 use crate::console::widgets::canvas::width;
@@ -49,24 +49,28 @@ impl Source for Cells<'_> {
     fn cell(&self, point: Point) -> Option<GridCell> {
         let theme = &self.model.theme;
         let at = self.loaded.cell(point)?;
-        let staged = self.model.matrices.draft.edit(at);
-        let access = shown_access(at, staged);
+        let draft = &self.model.matrices.draft;
+        let staged = staged_access(draft, at);
+        let access = staged.unwrap_or(at.cell.value.access);
 
         let uncalled = unused::uncalled(self.model, at).filter(|_| staged.is_none());
         let mut value = match (access, uncalled) {
             (Access::Levels(granted), Some(Access::Levels(uncalled))) => {
                 level_signs(theme, granted, uncalled)
             }
+            _ if is_undecided(draft, at) => vec![Span::styled("?", theme.changed)],
             _ => self.value_spans(point, at, access, staged.is_some()),
         };
         if staged.is_some() {
             value = value.into_iter().map(|span| span.patch_style(theme.changed)).collect();
         }
 
-        let before = match staged {
-            Some(edit) if edit.overwrites.is_some() => Some(Span::styled("▲", theme.warn)),
-            Some(_) => Some(Span::styled("±", theme.changed)),
-            None => change_mark(theme, at).or_else(|| unused::mark(self.model, at)),
+        let before = if draft.cell(at).is_some_and(|cell| cell.is_conflict) {
+            Some(Span::styled("▲", theme.warn))
+        } else if staged.is_some() || edit::is_narrowing_staged(draft, at) {
+            Some(Span::styled("±", theme.changed))
+        } else {
+            change_mark(theme, at).or_else(|| unused::mark(self.model, at))
         };
         let after = if access == Access::None { None } else { limit_mark(theme, at) };
         Some(GridCell { value, before, after, is_selected: self.is_in_range(point) })
@@ -109,12 +113,16 @@ impl Cells<'_> {
     }
 }
 
-/// The access of a cell as it is staged, or else as it is committed.
-pub fn shown_access(at: Located<'_>, staged: Option<&CellEdit>) -> Access {
-    match staged {
-        Some(edit) => describe::staged_access(at.kind, edit.to),
-        None => at.cell.value.access,
-    }
+/// The access of a cell after the staged edits, if they change it.
+pub fn staged_access(draft: &Draft, at: Located<'_>) -> Option<Access> {
+    let staged = draft.cell(at).map(|cell| cell.value);
+    let value = staged.or_else(|| edit::inherited_value(draft, at))?;
+    if value == at.committed() { None } else { Some(at.row_id()?.access(value)) }
+}
+
+/// Whether only the preview can tell what the staged edits of a resource mean for an endpoint.
+pub fn is_undecided(draft: &Draft, at: Located<'_>) -> bool {
+    draft.cell(at).is_none() && edit::inherited_value(draft, at).is_none()
 }
 
 /// Makes room for the headers and cells of a window.
@@ -289,7 +297,10 @@ fn limit_mark(theme: &Theme, at: Located<'_>) -> Option<Span<'static>> {
 pub fn legend(model: &Model, loaded: &Loaded) -> Vec<LegendItem> {
     let theme = &model.theme;
     let mut items = Vec::new();
-    if model.matrices.draft.cell_count() > 0 {
+    if model.matrices.draft.conflict_count() > 0 {
+        items.push(legend_item("▲", theme.warn, "conflict"));
+    }
+    if !model.matrices.draft.is_empty() {
         items.push(legend_item("±", theme.changed, "staged"));
     }
     if loaded.request.compare_with.is_some() {

@@ -1,13 +1,13 @@
 //! Describes cells in words, for the detail line, the explanation and the titles of changes.
 
-use bailiwick_policy::access::Levels;
 use bailiwick_policy::ids::Tick;
+use bailiwick_policy::matrix_cells::{BundleKind, Column, Row};
 use bailiwick_policy::moment::{describe_day, describe_end};
-use bailiwick_policy::permission::Actions;
 use bailiwick_policy::report::matrix::{
     Access, CellValue, Fraction, Heading, HeadingKind, MatrixKind, NamedPlace, Source,
 };
 
+use super::draft::{Draft, StagedCell};
 use super::pane::Located;
 use crate::console::screens::prelude::*;
 
@@ -25,11 +25,47 @@ pub fn join_names(names: &[String], more: usize) -> String {
     }
 }
 
-/// The name of a row, with the API class if it is a resource.
-pub fn row_name(kind: MatrixKind, name: &str) -> String {
-    match kind.class() {
-        Some(class) => format!("{name} ({class})"),
-        None => name.to_owned(),
+/// The title of the change that the draft makes.
+pub fn draft(draft: &Draft) -> String {
+    let changes = Vec::from_iter(draft.changes().filter(|(_, _, cell)| !cell.is_conflict));
+    let names = Vec::from_iter(draft.columns.values().map(|column| column.name.clone()));
+    let new = Vec::from_iter(draft.columns.keys().filter_map(|column| match column {
+        Column::New(kind, name) => Some(format!("{} {name}", noun(*kind).replace('-', " "))),
+        _ => None,
+    }));
+    let grants = counted(changes.len() as u64, "grant");
+
+    let mut title = match changes.as_slice() {
+        _ if names.is_empty() => format!("Create {}", counted(draft.scopes.len() as u64, "scope")),
+        _ if new.len() == names.len() => format!("Create {}", join_names(&new, 0)),
+        _ if !new.is_empty() => format!("Create {}, and change {grants}", join_names(&new, 0)),
+        [(column, row, cell)] => sentence(&column.name, row, cell),
+        _ => format!("Change {grants} of {}", join_names(&names, 0)),
+    };
+    if let conflicts @ 1.. = draft.conflict_count() {
+        title += &format!(", leaving out {}", counted(conflicts as u64, "conflict"));
+    }
+    title
+}
+
+/// The subcommand for a kind of bundle.
+pub fn noun(kind: BundleKind) -> &'static str {
+    super::grants::list_of(kind).screen().noun
+}
+
+/// Describes the edit of one cell.
+fn sentence(column: &str, row: &Row, cell: &StagedCell) -> String {
+    let name = &cell.row_name;
+    match (row, cell.value.is_granted()) {
+        (Row::Set(..) | Row::Control(_) | Row::Role(_), false) => {
+            format!("Take {name} away from {column}")
+        }
+        (Row::Set(..) | Row::Control(_) | Row::Role(_), true) => format!("Give {column} {name}"),
+        (_, false) => format!("Remove {name} from {column}"),
+        (Row::Resource(..) | Row::Module(_), true) => {
+            format!("Set {name} to {} in {column}", access(row.access(cell.value)))
+        }
+        (_, true) => format!("Add {name} to {column}"),
     }
 }
 
@@ -41,18 +77,6 @@ pub fn title(at: Located<'_>) -> String {
 /// The name of a row outside its section. A scope's name lacks its domain, so its ID is used.
 pub fn full_name(row: &Heading) -> &str {
     if row.kind == HeadingKind::Scope { &row.id } else { &row.name }
-}
-
-/// The access that a staged value stands for.
-pub fn staged_access(kind: MatrixKind, bits: u8) -> Access {
-    match kind {
-        _ if bits == 0 => Access::None,
-        MatrixKind::GroupsData | MatrixKind::GroupsConfig => {
-            Access::Levels(Levels::from_bits_truncate(bits))
-        }
-        MatrixKind::SetsModules => Access::Actions(Actions::from_bits_truncate(bits)),
-        _ => Access::Held,
-    }
 }
 
 pub fn access(access: Access) -> String {

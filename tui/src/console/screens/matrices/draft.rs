@@ -1,438 +1,301 @@
-//! The staged cells of all matrices, and the pending change that is derived from them.
+//! The staged cells of all matrices, which are sent as one change.
 //!
-//! The cells of one object become that object's own command. The cells of several objects become
-//! one `Command::Apply`, so that they are previewed, applied and undone together. Only owners and
-//! platform operators may send that command, so anyone else gets one pending change per object.
-//!
-//! The edited objects are read again whenever the policy changes, and the change is rebased on
-//! them. If a colleague has changed a staged cell itself, the change's title says so, and its
-//! preview shows the conflict.
+//! Each cell keeps the value that the user saw, so the node refuses the change if a colleague has
+//! set that cell since. A conflict that the console knows of, from a window or from an import,
+//! stays out of the change until the user chooses to overwrite it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use bailiwick_policy::object::{Delta, Object, UserType};
-use bailiwick_policy::report::matrix::MatrixKind;
+use bailiwick_policy::ids::{Revision, ScopeId};
+use bailiwick_policy::limits::{CELL_COLUMNS_MAX, CELL_EDITS_MAX};
+use bailiwick_policy::matrix_cells::{
+    CellEdit, Column, ColumnEdit, Creation, EditCells, Row, Value,
+};
+use bailiwick_policy::outcome::RejectionCode;
+use bailiwick_policy::report::matrix::MatrixComparison;
 
-use super::describe;
-use super::grants::{self, CellEdit, Entry};
-use super::pane::Located;
-use crate::console::query::cancelled;
+use super::pane::{Loaded, Located};
+use super::{describe, grants, replace_in_history, staged};
 use crate::console::screens::prelude::*;
-use crate::console::stage::{Phase, StagedId};
-use crate::show::object_of;
-
-/// The most objects whose cells can be staged at once. Each is read again after every change.
-const STAGED_OBJECTS_MAX: usize = 64;
-/// The number of the query for the first object.
-const FIRST_QUERY: u8 = 16;
-
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub struct CellId {
-    pub kind: MatrixKind,
-    pub column: String,
-    pub row: String,
-}
-
-impl CellId {
-    pub fn new(at: Located<'_>) -> Self {
-        Self { kind: at.kind, column: at.column.id.clone(), row: at.row.id.clone() }
-    }
-}
-
-/// A pending change, with the cells that it contains.
-type DerivedChange = (Staged, Vec<CellId>);
+use crate::console::stage::{Phase, StagedId, UNDER_WAY};
 
 #[derive(Clone, Debug, Default)]
 pub struct Draft {
-    cells: BTreeMap<CellId, CellEdit>,
-    /// The edited objects and the signed-in user, as they were last read.
-    objects: BTreeMap<ObjectId, Object>,
-    /// The same objects, as they were first read.
-    originals: BTreeMap<ObjectId, Object>,
-    /// Whether the signed-in user's own record could not be read.
-    is_user_hidden: bool,
-    /// The pending changes, each with the cells that it contains.
-    pending: Vec<(StagedId, Vec<CellId>)>,
-    /// Whether cells or objects have changed since the pending changes were derived.
+    pub columns: BTreeMap<Column, StagedColumn>,
+    /// The scopes to create.
+    pub scopes: BTreeSet<ScopeId>,
+    pending: Option<StagedId>,
+    /// Whether the cells have changed since the pending change was made from them.
     is_outdated: bool,
 }
 
-impl Draft {
-    pub fn cell_count(&self) -> usize {
-        self.cells.len()
+#[derive(Clone, Debug, Default)]
+pub struct StagedColumn {
+    pub name: String,
+    /// How the column starts, if the user has created it by hand.
+    pub creation: Option<Creation>,
+    pub cells: BTreeMap<Row, StagedCell>,
+}
+
+#[derive(Clone, Debug)]
+pub struct StagedCell {
+    pub row_name: String,
+    /// The row that the cell is unstaged and overwritten with: the resource of an endpoint, or else
+    /// the cell's own row.
+    pub unit: Row,
+    /// The value in the policy at the revision `seen_at`. `None` overwrites any value.
+    pub seen: Option<Value>,
+    pub seen_at: Revision,
+    pub value: Value,
+    /// For a resource: whether its grant is limited to some endpoints.
+    pub is_narrowed: bool,
+    /// Whether someone else has changed the cell, and the user has not yet chosen a value.
+    pub is_conflict: bool,
+}
+
+impl StagedCell {
+    pub fn new(CellEdit { row, seen, value }: CellEdit, seen_at: Revision) -> Self {
+        let row_name = row.to_string();
+        Self { row_name, unit: row, seen, seen_at, value, is_narrowed: false, is_conflict: false }
     }
 
-    /// The staged edit of a cell.
-    pub fn edit(&self, at: Located<'_>) -> Option<&CellEdit> {
-        // A section can have the same ID as one of its children.
-        if self.cells.is_empty() || super::edit::check_editable(at).is_err() {
-            return None;
+    /// An edit without a change pins an endpoint, which would otherwise follow its resource.
+    pub fn is_change(&self) -> bool {
+        self.seen != Some(self.value)
+    }
+
+    /// Adapts the edit to the value that someone else has set.
+    fn rebase(&mut self, row: &Row, present: Value) {
+        let Some(seen) = self.seen.replace(present).filter(|seen| *seen != present) else { return };
+
+        if let Row::Module(_) = row {
+            // Actions are independent, so the colleague's and the user's both apply.
+            let added = self.value.actions() - seen.actions();
+            let removed = seen.actions() - self.value.actions();
+            self.value = ((present.actions() - removed) | added).into();
+        } else {
+            self.is_conflict = self.is_change();
         }
-        self.cells.get(&CellId::new(at))
+    }
+}
+
+impl StagedColumn {
+    /// The staged cell of a row. An assignment of a set matches whatever its place is.
+    fn find(&self, row: &Row) -> Option<(&Row, &StagedCell)> {
+        let Row::Set(id, _) = row else { return self.cells.get_key_value(row) };
+        self.cells.iter().find(|(other, _)| matches!(other, Row::Set(set, _) if set == id))
     }
 
-    /// Describes the staged edit of a cell, once its object has been read.
-    pub fn sentence(&self, at: Located<'_>) -> Option<String> {
-        let edit = self.edit(at)?;
-        Some(grants::sentence(self.objects.get(&edit.object)?, (&CellId::new(at), edit)))
+    /// The staged cells that narrow or widen the grant of a resource.
+    pub fn narrowing<'a>(&'a self, resource: &'a Row) -> impl Iterator<Item = &'a StagedCell> {
+        // Their rows sort after all resources.
+        let rows = self.cells.iter().rev().take_while(|(row, _)| !matches!(row, Row::Resource(..)));
+        rows.map(|(_, cell)| cell).filter(move |cell| cell.unit == *resource)
+    }
+}
+
+impl Draft {
+    /// The differences that the import of a file has found.
+    pub fn imported(comparison: &MatrixComparison) -> Self {
+        let MatrixComparison { edits, column_names, conflicts, revision, .. } = comparison;
+        let scopes = edits.scopes.iter().cloned().collect();
+        let mut draft = Self { scopes, is_outdated: true, ..Self::default() };
+
+        for (ColumnEdit { column, cells }, name) in edits.columns.iter().zip(column_names) {
+            let cells = cells
+                .iter()
+                .map(|edit| (edit.row.clone(), StagedCell::new(edit.clone(), *revision)));
+            draft.column_mut(column.clone(), name).cells.extend(cells);
+        }
+        for conflict in conflicts {
+            let cell = StagedCell::new(conflict.edit.clone(), *revision);
+            let cell = StagedCell { unit: conflict.unit.clone(), is_conflict: true, ..cell };
+            let column = draft.column_mut(conflict.column.clone(), &conflict.column_name);
+            column.cells.insert(conflict.edit.row.clone(), cell);
+        }
+        draft
     }
 
-    pub fn retain(&mut self, keep: impl Fn(&CellId) -> bool) {
-        self.cells.retain(|id, _| keep(id));
+    /// The cells that change, or that conflict.
+    pub fn changes(&self) -> impl Iterator<Item = (&StagedColumn, &Row, &StagedCell)> {
+        let cells = self
+            .columns
+            .values()
+            .flat_map(|column| column.cells.iter().map(move |(row, cell)| (column, row, cell)));
+        cells.filter(|(_, _, cell)| cell.is_change())
+    }
+
+    pub fn conflict_count(&self) -> usize {
+        self.changes().filter(|(_, _, cell)| cell.is_conflict).count()
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.columns.is_empty() && self.scopes.is_empty()
+    }
+
+    /// Whether one change can hold the draft.
+    pub fn fits_one_change(&self) -> bool {
+        let cells: usize = self.columns.values().map(|column| column.cells.len()).sum();
+        cells <= CELL_EDITS_MAX && self.columns.len() + self.scopes.len() <= CELL_COLUMNS_MAX
+    }
+
+    /// The staged cells in the column of a cell.
+    pub fn column(&self, at: Located<'_>) -> Option<&StagedColumn> {
+        if self.columns.is_empty() { None } else { self.columns.get(&at.column_id()?) }
+    }
+
+    pub fn cell(&self, at: Located<'_>) -> Option<&StagedCell> {
+        self.column(at)?.find(&at.row_id()?).map(|(_, cell)| cell)
+    }
+
+    pub fn column_mut(&mut self, column: Column, name: &str) -> &mut StagedColumn {
+        self.is_outdated = true;
+        let name = name.to_owned();
+        self.columns.entry(column).or_insert_with(|| StagedColumn { name, ..Default::default() })
+    }
+
+    /// Unstages a cell, with the cells that it is the unit of. A new scope goes with its last cell.
+    pub fn remove(&mut self, column: &Column, row: &Row) {
+        let Some(staged) = self.columns.get_mut(column) else { return };
+        let row = staged.find(row).map_or(row, |(row, _)| row).clone();
+        staged.cells.retain(|other, cell| *other != row && cell.unit != row);
+        self.is_outdated = true;
+
+        if !staged.cells.values().any(StagedCell::is_change) && staged.creation.is_none() {
+            self.columns.remove(column);
+        }
+        if let Row::Scope(scope) = &row
+            && !self.columns.values().any(|other| other.cells.contains_key(&row))
+        {
+            self.scopes.remove(scope);
+        }
+    }
+
+    pub fn clear(&mut self) {
+        *self = Self { pending: self.pending, is_outdated: true, ..Self::default() };
+    }
+
+    /// Adds the conflicts of one unit to the change, or those of all.
+    pub fn overwrite(&mut self, only: Option<(&Column, &Row)>) {
+        for (column, staged) in &mut self.columns {
+            for cell in staged.cells.values_mut() {
+                cell.is_conflict &= only.is_some_and(|only| only != (column, &cell.unit));
+            }
+        }
         self.is_outdated = true;
     }
 
-    /// Stores an object, unless a later version is known.
-    fn store_object(&mut self, object: &Object) {
-        let known = self.objects.get(&object.id()).map(|known| known.meta().revision);
-        if known < Some(object.meta().revision) {
-            self.originals.entry(object.id()).or_insert_with(|| object.clone());
-            self.objects.insert(object.id(), object.clone());
-            self.is_outdated = true;
-        }
-    }
-
-    /// Whether an object is unknown, or older than the version in which a cell was edited.
-    fn needs_read(&self, id: &ObjectId) -> bool {
-        let Some(object) = self.objects.get(id) else { return true };
-        self.cells.values().any(|edit| edit.object == *id && edit.seen_at > object.meta().revision)
-    }
-
-    /// Moves the edits onto the latest objects, and drops those that no longer change anything.
-    /// Returns a warning if somebody else has changed a staged cell.
-    fn rebase(&mut self) -> Option<String> {
+    /// Compares the staged cells with a window. Returns a warning if that reveals a conflict.
+    pub fn rebase(&mut self, loaded: &Loaded) -> Option<String> {
         let mut warning = None;
-        self.cells.retain(|id, edit| {
-            let Some(object) = self.objects.get(&edit.object) else { return true };
-            let Some(stored) = grants::stored_value(object, (id, edit)) else { return false };
-            let revision = object.meta().revision;
-
-            let is_conflict = revision > edit.seen_at && stored != edit.from;
-            if is_conflict {
-                warning = Some(resolve_conflict(id.kind, edit, object, stored));
+        for at in loaded.cells() {
+            let present = at.committed();
+            let is_stale = |cell: &StagedCell| {
+                cell.seen_at < loaded.revision && cell.seen.is_some_and(|seen| seen != present)
+            };
+            if !self.cell(at).is_some_and(is_stale) {
+                continue;
             }
 
-            edit.from = stored;
-            edit.seen_at = revision;
-            edit.to != stored
-        });
+            let Some((column, row)) = at.column_id().zip(at.row_id()) else { continue };
+            let cells = &mut self.column_mut(column.clone(), &at.column.name).cells;
+            let Some(cell) = cells.get_mut(&row) else { continue };
+            cell.rebase(&row, present);
+            cell.seen_at = loaded.revision;
+
+            if cell.is_conflict {
+                let unit = cell.unit.clone();
+                cells.values_mut().for_each(|other| other.is_conflict |= other.unit == unit);
+                warning = Some(format!("someone has changed the staged {}", describe::title(at)));
+            } else if !cells.values().any(StagedCell::is_change) {
+                self.remove(&column, &row);
+            }
+        }
         warning
     }
 
-    /// The pending changes for the staged cells. Returns `None` if an ID is invalid.
-    fn derive(&self, may_apply: bool) -> Option<Vec<DerivedChange>> {
-        // The cells of each command, and the same edits as changes of whole objects.
-        let mut parts = Vec::new();
-        let mut changes = Vec::new();
-        for (id, cells) in self.cells_by_object() {
-            let object = self.objects.get(id)?;
-            let after = grants::edited(object, &cells)?;
-            changes.push(Delta { before: Some(object.clone()), after: Some(after) });
+    fn edits(&self) -> EditCells {
+        let mut edits = EditCells::default();
+        edits.scopes.extend(self.scopes.iter().cloned());
 
-            if grants::fit_one_command(object, &cells) {
-                parts.push((object, cells));
-            } else {
-                let (removed, added) = cells.into_iter().partition(|(_, edit)| edit.to == 0);
-                parts.extend([(object, added), (object, removed)]);
-            }
+        for (column, staged) in &self.columns {
+            let cells = staged.cells.iter().filter(|(_, cell)| !cell.is_conflict);
+            let cells = cells.map(|(row, cell)| CellEdit {
+                row: row.clone(),
+                seen: cell.seen,
+                value: cell.value,
+            });
+            edits.columns.push(ColumnEdit { column: column.clone(), cells: cells.collect() });
+            edits.creations.extend(staged.creation.clone());
         }
-
-        if parts.len() > 1 && may_apply {
-            let org = changes.first()?.org()?.clone();
-            let cells: Vec<Entry<'_>> = self.cells.iter().collect();
-            return Some(vec![self.build_change(Command::Apply { org, changes }, &cells)]);
-        }
-        parts
-            .iter()
-            .map(|(object, cells)| Some(self.build_change(grants::command(object, cells)?, cells)))
-            .collect()
-    }
-
-    fn cells_by_object(&self) -> BTreeMap<&ObjectId, Vec<Entry<'_>>> {
-        let mut by_object: BTreeMap<_, Vec<_>> = BTreeMap::new();
-        for (id, edit) in &self.cells {
-            by_object.entry(&edit.object).or_default().push((id, edit));
-        }
-        by_object
-    }
-
-    fn build_change(&self, command: Command, cells: &[Entry<'_>]) -> DerivedChange {
-        let ids = cells.iter().map(|(id, _)| (*id).clone()).collect();
-        let mut staged = Staged::new(self.title(cells), command);
-
-        // With the original as its baseline, the preview shows the conflict with the other edit.
-        for (_, edit) in cells.iter().filter(|(_, edit)| edit.overwrites.is_some()) {
-            if let Some(original) = self.originals.get(&edit.object) {
-                staged.baseline.record(original.clone());
-            }
-        }
-        (staged, ids)
-    }
-
-    fn title(&self, cells: &[Entry<'_>]) -> String {
-        let first_object = cells.first().and_then(|(_, edit)| self.objects.get(&edit.object));
-        let mut title = match (cells, first_object) {
-            ([cell], Some(object)) => grants::sentence(object, *cell),
-            _ => summarise_cells(cells),
-        };
-
-        let overwritten =
-            Vec::from_iter(cells.iter().filter_map(|(_, edit)| describe_overwritten(edit)));
-        if !overwritten.is_empty() {
-            title.push_str(&format!(", overwriting {}", describe::join_names(&overwritten, 0)));
-        }
-        title
+        edits
     }
 }
 
-/// Adapts an edit to a cell that somebody else has set to `stored`, and returns a warning.
-fn resolve_conflict(kind: MatrixKind, edit: &mut CellEdit, object: &Object, stored: u8) -> String {
-    let meta = object.meta();
-    if kind == MatrixKind::SetsModules {
-        // Actions are independent, so the colleague's and the user's both apply.
-        let added = edit.to & !edit.from;
-        let removed = edit.from & !edit.to;
-        edit.to = (stored & !removed) | added;
-    } else {
-        edit.overwrites = Some((meta.updated_by.clone(), meta.revision));
-    }
-
-    format!(
-        "{} has changed the staged cell {} × {} in r{}",
-        meta.updated_by, edit.column_name, edit.row_name, meta.revision
-    )
+/// Fails while the pending change has been sent, so that its cells must stay as they are.
+pub fn check_unsent(model: &Model) -> Result<(), &'static str> {
+    let is_sent = |staged: &Staged| is_draft(model, staged) && staged.phase.is_under_way();
+    if model.stage.edits.iter().any(is_sent) { Err(UNDER_WAY) } else { Ok(()) }
 }
 
-/// Describes several edits, as in `Change 3 grants of POS and Kiosk`.
-fn summarise_cells(cells: &[Entry<'_>]) -> String {
-    let columns: BTreeMap<&ObjectId, String> =
-        cells.iter().map(|(_, edit)| (&edit.object, edit.column_name.clone())).collect();
-    let columns = describe::join_names(&Vec::from_iter(columns.into_values()), 0);
-    format!("Change {} of {columns}", counted(cells.len() as u64, "grant"))
+fn is_draft(model: &Model, staged: &Staged) -> bool {
+    model.matrices.draft.pending == Some(staged.id)
 }
 
-fn describe_overwritten(edit: &CellEdit) -> Option<String> {
-    let (author, revision) = edit.overwrites.as_ref()?;
-    Some(format!("{} × {} (set by {author} in r{revision})", edit.column_name, edit.row_name))
+/// Whether cells of an object are staged.
+pub fn touches(model: &Model, id: &ObjectId) -> bool {
+    let Some(org) = id.org() else { return false };
+    model.matrices.draft.columns.keys().any(|column| column.object(org).as_ref() == Some(id))
 }
 
-/// Whether a pending change of the draft has been sent, so that its cells must stay as they are.
-pub fn is_under_way(model: &Model) -> bool {
-    pending(model).any(|staged| staged.phase.is_under_way())
+/// Whether a pending change is the draft's, and conflicts with the cells that others have changed.
+pub fn has_conflicts(model: &Model, staged: &Staged) -> bool {
+    is_draft(model, staged) && (is_refused(staged) || model.matrices.draft.conflict_count() > 0)
 }
 
-fn pending(model: &Model) -> impl Iterator<Item = &Staged> {
-    let is_own =
-        |staged: &&Staged| model.matrices.draft.pending.iter().any(|(id, _)| *id == staged.id);
-    model.stage.edits.iter().filter(is_own)
+fn is_refused(staged: &Staged) -> bool {
+    matches!(&staged.phase, Phase::Refused(body) if body.code == RejectionCode::CellConflict.as_str())
 }
 
-/// Stages cells. A cell that is set back to its committed value is unstaged.
-pub fn put(model: &mut Model, edits: Vec<(CellId, CellEdit)>) -> Result<(), &'static str> {
+/// Makes the pending change overwrite all conflicts, including those that only the node has seen.
+pub fn overwrite_all(model: &mut Model) {
+    let is_refused =
+        model.stage.edits.iter().any(|staged| is_draft(model, staged) && is_refused(staged));
     let draft = &mut model.matrices.draft;
-    let all = draft.cells.values().chain(edits.iter().map(|(_, edit)| edit));
-    let objects: BTreeSet<_> = all.map(|edit| &edit.object).collect();
-    if objects.len() > STAGED_OBJECTS_MAX {
-        return Err("too many columns are staged: press p to apply them first");
-    }
+    draft.overwrite(None);
 
-    for (id, edit) in edits {
-        if edit.to == edit.from {
-            draft.cells.remove(&id);
-        } else {
-            draft.cells.insert(id, edit);
-        }
-    }
-    draft.is_outdated = true;
-
-    reread_outdated_objects(model);
-    Ok(())
-}
-
-/// Repeats the queries for outdated objects, which a frozen console would not do by itself.
-fn reread_outdated_objects(model: &mut Model) {
-    for (key, id) in dependencies(model) {
-        if model.matrices.draft.needs_read(&id) && model.requests.since(key).is_none() {
-            model.requests.forget(key);
-        }
+    if is_refused {
+        let cells = draft.columns.values_mut().flat_map(|column| column.cells.values_mut());
+        cells.for_each(|cell| cell.seen = None);
     }
 }
 
-/// The ID of the signed-in user, whose type decides whether several objects can change at once.
-fn own_user(model: &Model) -> Option<ObjectId> {
-    let who = model.who.as_ref()?;
-    Some(ObjectId::User(who.org.clone()?, who.user.as_ref()?.parse().ok()?))
-}
-
-/// Whether the signed-in user may send `Command::Apply`.
-fn may_apply(model: &Model) -> bool {
-    match own_user(model).and_then(|id| model.matrices.draft.objects.get(&id)) {
-        Some(Object::User(user)) => user.user_type == UserType::Owner,
-        _ => model.who.as_ref().is_some_and(|who| who.kind == "operator"),
-    }
-}
-
-/// The objects that the draft depends on, each with the key of its query.
-fn dependencies(model: &Model) -> Vec<(QueryKey, ObjectId)> {
-    let draft = &model.matrices.draft;
-    let mut ids: BTreeSet<ObjectId> =
-        draft.cells.values().map(|edit| edit.object.clone()).collect();
-    if !ids.is_empty() && !draft.is_user_hidden {
-        ids.extend(own_user(model));
-    }
-
-    (FIRST_QUERY..=u8::MAX)
-        .map(|number| QueryKey::Data(View::GroupMatrix, number))
-        .zip(ids)
-        .collect()
-}
-
-/// The queries for the edited objects. They are sent on every screen, so that the pending change
-/// stays up to date while it is previewed.
-pub fn draft_queries(model: &Model) -> Vec<Query> {
-    let query = |(key, id)| Query::read(key, Read::Get(id, model.at()), Fresh::OnChange);
-    dependencies(model).into_iter().map(query).collect()
-}
-
-/// The query that the pending changes wait for before they contain all staged cells.
-pub fn awaited(model: &Model) -> Option<QueryKey> {
-    let mut objects = dependencies(model).into_iter();
-    objects.find(|(_, id)| model.matrices.draft.needs_read(id)).map(|(key, _)| key)
-}
-
-pub fn on_object(model: &mut Model, id: &ObjectId, result: Result<Response, CallError>) {
-    match result {
-        Ok(Response::Get(reply)) => {
-            if let Some(object) = object_of(reply.item) {
-                model.matrices.draft.store_object(&object);
-            }
-        }
-        Err(error) if !error.is_temporary() && error != cancelled() => {
-            unstage_unreadable(model, id, &error);
-        }
-        Ok(_) | Err(_) => {}
-    }
-}
-
-/// Unstages the cells of an object that cannot be read, and stops waiting for the object.
-fn unstage_unreadable(model: &mut Model, id: &ObjectId, error: &CallError) {
-    let is_own_user = own_user(model).as_ref() == Some(id);
-    let draft = &mut model.matrices.draft;
-    let count_before = draft.cells.len();
-
-    draft.cells.retain(|_, edit| edit.object != *id);
-    draft.is_user_hidden |= is_own_user;
-    draft.is_outdated = true;
-
-    if draft.cells.len() < count_before {
-        model.notify(Tone::Warn, format!("the cells of {id} were unstaged: {error}"));
-    }
-}
-
-/// Keeps the staged cells and the pending changes in step. Called after each message.
+/// Keeps the staged cells and the pending change in step. Called after each message.
 pub fn restage(model: &mut Model) {
-    forget_finished(model);
-    store_previewed_objects(model);
-    if !model.matrices.draft.is_outdated || is_under_way(model) || awaited(model).is_some() {
+    let is_pending = model.stage.edits.iter().any(|staged| is_draft(model, staged));
+    if model.matrices.draft.pending.is_some() && !is_pending {
+        // The change was applied or discarded.
+        model.matrices.draft = Draft { is_outdated: true, ..Draft::default() };
+        replace_in_history(model, View::StagedCells, model.matrices.staged.origin);
+    }
+
+    if check_unsent(model).is_ok() && std::mem::take(&mut model.matrices.draft.is_outdated) {
+        update_pending(model);
+        staged::rebuild(model);
+    }
+    grants::close_if_gone(model);
+}
+
+/// Stages the draft's change in the place of its previous one.
+fn update_pending(model: &mut Model) {
+    let draft = &model.matrices.draft;
+    let Some(org) = model.org.as_ref().filter(|_| !draft.is_empty()) else {
+        if let Some(id) = model.matrices.draft.pending.take() {
+            pipeline::keeping_cursor(model, |stage| stage.remove(id));
+        }
         return;
-    }
-
-    let may_apply = may_apply(model);
-    let draft = &mut model.matrices.draft;
-    draft.is_outdated = false;
-    let warning = draft.rebase();
-    let changes = draft.derive(may_apply);
-    let is_newly_split =
-        draft.pending.len() <= 1 && changes.as_ref().is_some_and(|changes| changes.len() > 1);
-
-    if changes.is_none() {
-        draft.cells.clear();
-        model.notify(Tone::Bad, "the cells were unstaged because one of their IDs is invalid");
-    } else if let Some(warning) = warning {
-        model.notify(Tone::Warn, warning);
-    } else if is_newly_split {
-        let text = "staged as separate changes: only an owner can apply them as one";
-        model.notify(Tone::Plain, text);
-    }
-
-    replace_pending(model, changes.unwrap_or_default());
-}
-
-/// Forgets the cells of pending changes that were applied or discarded.
-fn forget_finished(model: &mut Model) {
-    let draft = &mut model.matrices.draft;
-    let edits = &model.stage.edits;
-    let is_gone = |(id, _): &mut (StagedId, _)| edits.iter().all(|staged| staged.id != *id);
-    for (_, cells) in draft.pending.extract_if(.., is_gone) {
-        for id in &cells {
-            draft.cells.remove(id);
-        }
-    }
-
-    if draft.cells.is_empty() {
-        draft.objects.clear();
-        draft.originals.clear();
-    }
-}
-
-/// A preview may have read a later version of an object than the draft has.
-fn store_previewed_objects(model: &mut Model) {
-    let mut objects = Vec::new();
-    for staged in pending(model) {
-        if let Phase::Previewed(previewed) = &staged.phase {
-            let changes = previewed.reply.changes.iter();
-            objects.extend(changes.filter_map(|change| change.before.clone()));
-        }
-    }
-
-    for object in &objects {
-        model.matrices.draft.store_object(object);
-    }
-}
-
-/// Updates the pending changes. One that still has some of its cells keeps its place and reason.
-fn replace_pending(model: &mut Model, changes: Vec<DerivedChange>) {
-    let mut old = std::mem::take(&mut model.matrices.draft.pending);
-    for (new, cells) in changes {
-        let predecessor = take_overlapping(&mut old, &cells);
-        match update_or_stage(model, predecessor, new) {
-            Ok(id) => model.matrices.draft.pending.push((id, cells)),
-            Err(why) => {
-                model.matrices.draft.retain(|id| !cells.contains(id));
-                model.notify(Tone::Warn, why);
-            }
-        }
-    }
-
-    for (id, _) in old {
-        pipeline::keeping_cursor(model, |stage| stage.remove(id));
-    }
-}
-
-/// Removes the first pending change that contains any of these cells, and returns its ID.
-fn take_overlapping(
-    pending: &mut Vec<(StagedId, Vec<CellId>)>,
-    cells: &[CellId],
-) -> Option<StagedId> {
-    let index = pending.iter().position(|(_, own)| own.iter().any(|id| cells.contains(id)))?;
-    let (id, _) = pending.remove(index);
-    Some(id)
-}
-
-/// Puts a change in the place of its predecessor, or else stages it as a new one.
-fn update_or_stage(
-    model: &mut Model,
-    predecessor: Option<StagedId>,
-    new: Staged,
-) -> Result<StagedId, &'static str> {
-    let Some(staged) = predecessor.and_then(|id| model.stage.get_mut(id)) else {
-        return model.stage.put(new);
     };
 
-    // An identical change is left alone, so that it keeps its preview.
-    if staged.command != new.command || staged.title != new.title {
-        let reason = staged.reason.take();
-        *staged = Staged { id: staged.id, propose: staged.propose, reason, ..new };
-    }
-    Ok(staged.id)
+    let new = Staged::new(describe::draft(draft), draft.edits().into_command(org));
+    model.matrices.draft.pending = Some(model.stage.replace(draft.pending, new));
 }

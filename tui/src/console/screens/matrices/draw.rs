@@ -8,7 +8,7 @@ use ratatui::text::Span;
 
 use super::cells::{self, Cells};
 use super::pane::{self, Earlier, Loaded, Located};
-use super::{WINDOW, current, describe, explain, key_of, keys, options, unused, variants};
+use super::{WINDOW, current, describe, explain, grants, key_of, keys, options, unused, variants};
 use crate::console::built_ins;
 use crate::console::model::WAIT_MARK_MS;
 use crate::console::mouse::Target;
@@ -78,7 +78,7 @@ pub fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
         return canvas.lines(padded(detail), &[("◌ loading…".to_owned(), theme.dim)]);
     };
 
-    match (current(model).action, panel) {
+    match (current(model).action.filter(|_| at.row.offered.is_some()), panel) {
         (Some(action), _) => draw_action_line(model, canvas, padded(detail), at, action),
         (None, Some(panel)) => explain::draw_below(model, canvas, padded(panel), at),
         (None, None) => draw_detail_line(model, canvas, padded(detail), at),
@@ -144,7 +144,11 @@ fn draw_empty(model: &Model, canvas: &mut Canvas<'_>, area: Rect, loaded: &Loade
     } else if query.differences_only {
         ("No differences".to_owned(), "Press esc to clear the filters.")
     } else if query.granted_only {
-        let hint = "Press B for unused built-in objects, or T for empty rows.";
+        let hint = if built_ins::are_hidden(model) {
+            "Press B for unused built-in objects, or T for empty rows."
+        } else {
+            "Press T for empty rows."
+        };
         ("Nothing is granted here".to_owned(), hint)
     } else if is_filtered {
         (format!("No {axis} match the filters"), "Press esc to clear the filters.")
@@ -162,12 +166,13 @@ fn draw_toolbar(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
     let theme = &model.theme;
     let chips = option_chips(model);
     let key = key_of(model, "toggle-variant");
-    let variants = variants(model.view);
+    let variants = variants(model);
     let controls_width = switch_width(variants, &key) + spans_width(&chips);
 
     // In a narrow terminal the title gives way first, and then the other variants.
     let kind = pane::kind(model);
-    let title = format!("{} × {}", kind.columns_title(), kind.rows_title());
+    let title = grants::title(model)
+        .unwrap_or_else(|| format!("{} × {}", kind.columns_title(), kind.rows_title()));
     let mut x = area.x;
     if width(&title) + TITLE_GAP + controls_width <= area.width {
         canvas.text((x, area.y), area.width, &title, theme.title);
@@ -193,7 +198,7 @@ fn switch_width(variants: &[(&str, MatrixKind)], key: &str) -> u16 {
 /// Draws a tab for each variant, or only for the active one. Returns the width of the tabs.
 fn draw_variants(model: &Model, canvas: &mut Canvas<'_>, area: Rect, shows_all: bool) -> u16 {
     let active = current(model).options.variant;
-    let names = variants(model.view).iter().map(|(name, _)| *name);
+    let names = variants(model).iter().map(|(name, _)| *name);
     let all = Vec::from_iter(names.map(|name| (name, Target::Action(&keys::NEXT_VARIANT))));
 
     if shows_all {
@@ -246,7 +251,7 @@ fn option_chips(model: &Model) -> Vec<Span<'static>> {
         texts.push(("usage".to_owned(), theme.accent));
     }
 
-    let staged = model.matrices.draft.cell_count();
+    let staged = model.matrices.draft.changes().count();
     if staged > 0 {
         texts.push((format!("± {} staged", counted(staged as u64, "cell")), theme.changed));
     }
@@ -278,6 +283,7 @@ fn cell_details(model: &Model, at: Located<'_>) -> Vec<TextLine> {
     if let Some((text, style)) = explain::staged(model, at) {
         parts.push((format!("staged: {text}"), style));
     }
+    parts.extend(grants::narrowing(model, at).map(|text| (text, theme.accent)));
     parts.extend(unused::describe(model, at).map(|text| (text, theme.warn)));
     if let Some(earlier) = describe::earlier(model, at) {
         parts.push((format!("before: {earlier}"), theme.warn));
@@ -306,7 +312,7 @@ fn draw_action_line(
     selected: Action,
 ) {
     let theme = &model.theme;
-    let access = cells::shown_access(at, model.matrices.draft.edit(at));
+    let access = cells::staged_access(&model.matrices.draft, at).unwrap_or(at.cell.value.access);
     let mut spans = Vec::new();
     for action in Action::ALL {
         let (sign, style) = match access {
@@ -322,7 +328,8 @@ fn draw_action_line(
         });
     }
 
-    let hint = format!("  {} toggles, esc ends", key_of(model, "cycle"));
+    let end = if model.view == View::Grants { "" } else { ", esc ends" };
+    let hint = format!("  {} toggles{end}", key_of(model, "cycle"));
     spans.push(Span::styled(hint, theme.dim));
     canvas.spans(area, spans);
 }

@@ -1,21 +1,20 @@
 //! The actions that edit cells in place.
 
-use bailiwick_policy::access::Levels;
+use bailiwick_policy::access::{Class, Levels};
+use bailiwick_policy::ids::ResourceId;
+use bailiwick_policy::matrix_cells::{CellEdit, Column, Row, Value};
 use bailiwick_policy::object::UserType;
 use bailiwick_policy::permission::{Action, Actions};
 use bailiwick_policy::report::abilities::Ability;
-use bailiwick_policy::report::matrix::{
-    Access, Editability, InactiveReason, MatrixKind, NamedPlace,
-};
+use bailiwick_policy::report::matrix::{Editability, HeadingKind, MatrixKind};
 
-use super::draft::{self, CellId};
-use super::grants::{CellEdit, column_object};
+use super::draft::{self, Draft, StagedCell};
 use super::pane::{self, Located};
 use super::{current, current_mut, describe};
 use crate::console::abilities;
 use crate::console::effect::Effects;
+use crate::console::navigation::edge;
 use crate::console::screens::prelude::*;
-use crate::console::stage::UNDER_WAY;
 use crate::console::widgets::grid::Point;
 
 /// Checks that a cell can be edited at all, regardless of the user's permissions.
@@ -33,9 +32,6 @@ pub fn check_editable(at: Located<'_>) -> Result<(), &'static str> {
         (Editability::NotOffered, _) => "this row cannot be granted to this kind of holder",
         (Editability::Derived, UsersModules) => "effective rights follow from the assigned sets",
         (Editability::Derived, RolesEndpoints) => "endpoints follow from the role's privileges",
-        (Editability::Derived, GroupsData | GroupsConfig) => {
-            "endpoints follow from their resource; narrow the grant under Access"
-        }
         (Editability::Derived, _) => "this row summarises the rows below it",
     })
 }
@@ -49,7 +45,8 @@ pub fn can_edit(model: &Model) -> Result<(), &'static str> {
 /// Checks that the signed-in user may edit a cell, as far as that is known before a preview.
 fn check_permitted(model: &Model, at: Located<'_>) -> Result<(), &'static str> {
     check_editable(at)?;
-    if !abilities::has(model, required_ability(at.kind)) {
+    let is_new = matches!(at.column_id(), Some(Column::New(..)));
+    if !is_new && !abilities::has(model, required_ability(at.kind)) {
         return Err("you have no permission to make this change");
     }
     check_delegation(model, at)
@@ -80,7 +77,7 @@ fn check_delegation(model: &Model, at: Located<'_>) -> Result<(), &'static str> 
         MatrixKind::UserGroupsControls => &assignable.controls,
         _ => return Ok(()),
     };
-    if committed_value(at) == 0 && !bundles.contains(&at.row.id) {
+    if !at.committed().is_granted() && !bundles.contains(&at.row.id) {
         return Err("you can give only what you hold yourself");
     }
     Ok(())
@@ -88,6 +85,15 @@ fn check_delegation(model: &Model, at: Located<'_>) -> Result<(), &'static str> 
 
 pub fn has_levels(model: &Model) -> Result<(), &'static str> {
     pane::kind(model).class().ok_or("this matrix has no access levels")?;
+    let is_endpoint = pane::selected(model).is_some_and(|at| at.row.kind == HeadingKind::Endpoint);
+    if is_endpoint && current(model).range_start.is_none() {
+        return Err("an endpoint is only permitted or denied: press space");
+    }
+    can_edit(model)
+}
+
+pub fn has_resource(model: &Model) -> Result<(), &'static str> {
+    pane::kind(model).class().ok_or("only access groups have endpoints")?;
     can_edit(model)
 }
 
@@ -100,17 +106,24 @@ pub fn has_actions(model: &Model) -> Result<(), &'static str> {
 }
 
 pub fn has_staged(model: &Model) -> Result<(), &'static str> {
-    if model.matrices.draft.cell_count() > 0 { Ok(()) } else { Err("no cells are staged") }
+    if model.matrices.draft.is_empty() { Err("no cells are staged") } else { Ok(()) }
 }
 
 pub fn can_unstage(model: &Model) -> Result<(), &'static str> {
     has_staged(model)?;
-    let is_staged = pane::selected(model).is_some_and(|at| model.matrices.draft.edit(at).is_some());
+    let draft = &model.matrices.draft;
+    let is_staged = pane::selected(model)
+        .is_some_and(|at| draft.cell(at).is_some() || is_narrowing_staged(draft, at));
     if is_staged || current(model).range_start.is_some() {
         Ok(())
     } else {
         Err("the cell is not staged")
     }
+}
+
+pub fn has_conflict(model: &Model) -> Result<(), &'static str> {
+    let staged = pane::selected(model).and_then(|at| model.matrices.draft.cell(at));
+    staged.filter(|cell| cell.is_conflict).map(drop).ok_or("the cell has no conflict")
 }
 
 pub fn toggle_range(model: &mut Model, _: &mut Effects) {
@@ -119,25 +132,41 @@ pub fn toggle_range(model: &mut Model, _: &mut Effects) {
     pane.range_start = if pane.range_start.is_some() { None } else { Some(cursor) };
 }
 
+pub fn select_row(model: &mut Model, _: &mut Effects) {
+    let row = pane::viewport(model).cursor.row;
+    current_mut(model).range_start = Some(Point { row, column: 0 });
+    pane::move_columns(model, isize::MAX);
+}
+
+pub fn select_column(model: &mut Model, _: &mut Effects) {
+    let column = pane::viewport(model).cursor.column;
+    current_mut(model).range_start = Some(Point { row: 0, column });
+    edge(model, false);
+}
+
 pub fn toggle_actions(model: &mut Model, _: &mut Effects) {
     let pane = current_mut(model);
     pane.action = if pane.action.is_some() { None } else { Some(Action::View) };
 }
 
 pub fn set_read(model: &mut Model, _: &mut Effects) {
-    stage(model, |_, _| Levels::R.bits());
+    set_levels(model, Levels::R);
 }
 
 pub fn set_write(model: &mut Model, _: &mut Effects) {
-    stage(model, |_, _| Levels::W.bits());
+    set_levels(model, Levels::W);
+}
+
+fn set_levels(model: &mut Model, levels: Levels) {
+    stage(model, |at, _| (at.row.kind == HeadingKind::Resource).then(|| levels.into()));
 }
 
 pub fn set_none(model: &mut Model, _: &mut Effects) {
-    stage(model, |_, _| 0);
+    stage(model, |_, _| Some(Value::NONE));
 }
 
 pub fn set_all(model: &mut Model, _: &mut Effects) {
-    stage(model, |at, value| value | offered_bits(at));
+    stage(model, |at, value| Some(Value(value.0 | offered(at).0)));
 }
 
 /// Stages the value that follows that of the cell under the cursor, or toggles one action.
@@ -146,10 +175,13 @@ pub fn cycle(model: &mut Model, _: &mut Effects) {
 
     match (at.kind, current(model).action) {
         (MatrixKind::SetsModules, Some(action)) => toggle_action(model, action),
-        (MatrixKind::SetsModules, None) => stage(model, add_next_action),
+        (MatrixKind::SetsModules, None) => {
+            stage(model, |at, value| Some(add_next_action(at, value)))
+        }
         _ => {
-            let next = (staged_value(model, at) + 1) % (offered_bits(at) + 1);
-            stage(model, |_, _| next);
+            let row_kind = at.row.kind;
+            let next = Value((shown_value(&model.matrices.draft, at).0 + 1) % (offered(at).0 + 1));
+            stage(model, |at, _| (at.row.kind == row_kind).then_some(next));
         }
     }
 }
@@ -158,142 +190,235 @@ pub fn cycle(model: &mut Model, _: &mut Effects) {
 /// it to the cells that offer it.
 fn toggle_action(model: &mut Model, action: Action) {
     let Some(at) = pane::selected(model) else { return };
-    let bit = Actions::from(action).bits();
+    let bit = Actions::from(action);
 
-    if staged_value(model, at) & bit != 0 {
-        stage(model, |_, value| value & !bit);
-    } else if offered_bits(at) & bit != 0 {
-        stage(model, |at, value| value | (bit & offered_bits(at)));
+    if shown_value(&model.matrices.draft, at).actions().has(action) {
+        stage(model, |_, value| Some((value.actions() - bit).into()));
+    } else if offered(at).actions().has(action) {
+        stage(model, |at, value| Some((value.actions() | (bit & offered(at).actions())).into()));
     } else {
         model.notify(Tone::Warn, format!("{} does not offer {action}", at.row.name));
     }
 }
 
 /// Adds the first action that is missing, or removes all if none is.
-fn add_next_action(at: Located<'_>, value: u8) -> u8 {
-    let missing = Actions::from_bits_truncate(offered_bits(at) & !value).each().next();
-    missing.map_or(0, |action| value | Actions::from(action).bits())
+fn add_next_action(at: Located<'_>, value: Value) -> Value {
+    let missing = (offered(at).actions() - value.actions()).each().next();
+    missing.map_or(Value::NONE, |action| (value.actions() | Actions::from(action)).into())
+}
+
+/// Limits the selected grants to the endpoints that they permit now (AG-6).
+pub fn exclude_future_endpoints(model: &mut Model, _: &mut Effects) {
+    stage_narrowing(model, Row::FutureEndpoints, Value::NONE);
+}
+
+pub fn include_future_endpoints(model: &mut Model, _: &mut Effects) {
+    stage_narrowing(model, Row::FutureEndpoints, Value::HELD);
+}
+
+pub fn widen(model: &mut Model, _: &mut Effects) {
+    stage_narrowing(model, Row::AllEndpoints, Value::HELD);
+}
+
+/// Stages a row that says how the selected grants are narrowed. A window does not show its value.
+fn stage_narrowing(model: &mut Model, row_of: fn(ResourceId, Class) -> Row, value: Value) {
+    edit_selection(model, |model, draft, cells| {
+        for at in cells {
+            let (Some(column), Some(Row::Resource(id, class))) = (at.column_id(), at.unit()) else {
+                continue;
+            };
+            let unit = Row::Resource(id.clone(), class);
+            let row = row_of(id, class);
+
+            let cells = &mut draft.column_mut(column, &at.column.name).cells;
+            if let Row::AllEndpoints(..) = row {
+                cells.retain(|other, cell| *other == unit || cell.unit != unit);
+            }
+            let edit = CellEdit { row: row.clone(), seen: None, value };
+            cells.insert(row, StagedCell { unit, ..new_cell(model, edit) });
+        }
+        Ok(())
+    });
 }
 
 pub fn unstage(model: &mut Model, _: &mut Effects) {
-    match selection(model) {
-        Ok(cells) => {
-            let ids: Vec<CellId> = cells.into_iter().map(CellId::new).collect();
-            model.matrices.draft.retain(|id| !ids.contains(id));
-            current_mut(model).range_start = None;
+    edit_selection(model, |_, draft, cells| {
+        for at in cells {
+            // The conflicting cells of one grant are only valid together.
+            let is_conflict = draft.cell(*at).is_some_and(|cell| cell.is_conflict);
+            let row = if is_conflict { at.unit() } else { at.row_id() };
+            if let Some((column, row)) = at.column_id().zip(row) {
+                draft.remove(&column, &row);
+            }
         }
-        Err(why) => model.notify(Tone::Warn, why),
-    }
+        Ok(())
+    });
+}
+
+pub fn overwrite(model: &mut Model, _: &mut Effects) {
+    edit_selection(model, |_, draft, cells| {
+        for (column, unit) in cells.iter().filter_map(|at| at.column_id().zip(at.unit())) {
+            draft.overwrite(Some((&column, &unit)));
+        }
+        Ok(())
+    });
 }
 
 pub fn unstage_all(model: &mut Model, _: &mut Effects) {
-    if draft::is_under_way(model) {
-        return model.notify(Tone::Warn, UNDER_WAY);
+    if let Err(why) = draft::check_unsent(model) {
+        return model.notify(Tone::Warn, why);
     }
 
-    let cells = counted(model.matrices.draft.cell_count() as u64, "cell");
-    model.matrices.draft.retain(|_| false);
+    let cells = counted(model.matrices.draft.changes().count() as u64, "cell");
+    model.matrices.draft.clear();
     model.notify(Tone::Plain, format!("unstaged {cells}"));
 }
 
-/// The bits of everything that a cell can grant.
-fn offered_bits(at: Located<'_>) -> u8 {
-    match at.kind {
-        MatrixKind::GroupsData | MatrixKind::GroupsConfig => Levels::all().bits(),
-        MatrixKind::SetsModules => at.row.offered.unwrap_or_default().bits(),
-        _ => 1,
+/// Everything that a cell can grant.
+fn offered(at: Located<'_>) -> Value {
+    match at.row.offered {
+        Some(actions) => actions.into(),
+        None => at.row_id().map(|row| row.full_value()).unwrap_or_default(),
     }
 }
 
-/// The bits of what the column's object itself grants in a cell.
-fn committed_value(at: Located<'_>) -> u8 {
-    let sources = &at.cell.value.sources;
-    match at.cell.value.access {
-        Access::Levels(levels) => levels.bits(),
-        Access::Actions(actions) => actions.bits(),
-        Access::Held => 1,
-        Access::Inactive => {
-            // An inactive assignment still counts, unless it is inert.
-            let is_inert =
-                sources.iter().any(|source| source.inactive == Some(InactiveReason::Inert));
-            u8::from(!is_inert)
+/// The value of a cell after the staged edits, as far as it is known.
+fn shown_value(draft: &Draft, at: Located<'_>) -> Value {
+    match draft.cell(at) {
+        Some(cell) => cell.value,
+        None => inherited_value(draft, at).unwrap_or_default(),
+    }
+}
+
+/// The value that a cell has without an edit of its own. An endpoint follows the staged edits of
+/// its resource. Returns `None` if that depends on levels or a narrowing that are not loaded.
+pub fn inherited_value(draft: &Draft, at: Located<'_>) -> Option<Value> {
+    let committed = at.committed();
+    let (Some(needs), Some(column), Some(Row::Resource(id, class))) =
+        (at.row.needs, draft.column(at), at.unit())
+    else {
+        return Some(committed);
+    };
+    let levels = column.cells.get(&Row::Resource(id.clone(), class));
+    let is_widened = column.cells.contains_key(&Row::AllEndpoints(id, class));
+    let permits = |value: Value| value.levels().intersects(needs);
+
+    match levels {
+        Some(levels) if !permits(levels.value) => Some(Value::NONE),
+        _ if committed.is_granted() => Some(committed),
+        None => (!is_widened).then_some(committed),
+        Some(levels) if levels.is_narrowed && !is_widened => {
+            levels.seen.is_some_and(permits).then_some(committed)
         }
-        Access::None | Access::Implied | Access::Summary(_) => 0,
+        Some(_) => Some(Value::HELD),
     }
 }
 
-fn staged_value(model: &Model, at: Located<'_>) -> u8 {
-    model.matrices.draft.edit(at).map_or_else(|| committed_value(at), |edit| edit.to)
+/// Whether a cell is a resource whose endpoints have staged edits.
+pub fn is_narrowing_staged(draft: &Draft, at: Located<'_>) -> bool {
+    at.row.kind == HeadingKind::Resource
+        && draft.column(at).zip(at.row_id()).is_some_and(|(column, resource)| {
+            column.narrowing(&resource).any(StagedCell::is_change)
+        })
 }
 
-/// The cells of the range, or the one under the cursor.
+/// The cells of the range, or the one under the cursor, without those that the user may not edit.
 fn selection(model: &Model) -> Result<Vec<Located<'_>>, &'static str> {
-    if draft::is_under_way(model) {
-        return Err(UNDER_WAY);
-    }
+    draft::check_unsent(model)?;
     let loaded = pane::fresh(model).ok_or("no cell selected")?;
     let end = pane::viewport(model).cursor;
     let start = current(model).range_start.unwrap_or(end);
 
     let between = |one: usize, other: usize| one.min(other)..=one.max(other);
-    between(start.row, end.row)
+    let mut cells = between(start.row, end.row)
         .flat_map(|row| between(start.column, end.column).map(move |column| Point { row, column }))
-        .map(|at| loaded.cell(at).ok_or("the range is too large: select at most one screen"))
-        .collect()
+        .map(|at| loaded.cell(at).ok_or("the range is too large: narrow it with a filter"))
+        .collect::<Result<Vec<_>, _>>()?;
+
+    cells.retain(|at| check_permitted(model, *at).is_ok());
+    if cells.is_empty() { Err("the range has no cells that can be edited") } else { Ok(cells) }
 }
 
-/// Stages a new value for each selected cell, computed from the cell and its present value.
-fn stage(model: &mut Model, change: impl Fn(Located<'_>, u8) -> u8) {
-    let result = plan_edits(model, change).and_then(|edits| draft::put(model, edits));
-    match result {
-        Ok(()) => current_mut(model).range_start = None,
+/// Edits the draft for the selected cells, and ends the range. After an error, nothing has changed.
+fn edit_selection(
+    model: &mut Model,
+    change: impl Fn(&Model, &mut Draft, &[Located<'_>]) -> Result<(), &'static str>,
+) {
+    let mut draft = model.matrices.draft.clone();
+    match selection(model).and_then(|cells| change(model, &mut draft, &cells)) {
+        Ok(()) if draft.fits_one_change() => {
+            model.matrices.draft = draft;
+            current_mut(model).range_start = None;
+        }
+        Ok(()) => {
+            model.notify(Tone::Warn, "too many cells are staged: press p to apply them first")
+        }
         Err(why) => model.notify(Tone::Warn, why),
     }
 }
 
-/// The edits of the selected cells. Cells that the user may not edit are skipped.
-fn plan_edits(
-    model: &Model,
-    change: impl Fn(Located<'_>, u8) -> u8,
-) -> Result<Vec<(CellId, CellEdit)>, &'static str> {
-    let org = model.org.as_ref().ok_or("no organisation selected")?;
-
-    let mut edits = Vec::new();
-    for at in selection(model)?.into_iter().filter(|at| check_permitted(model, *at).is_ok()) {
-        let from = committed_value(at);
-        let to = change(at, staged_value(model, at));
-        let place = assignment_place(model, at.kind, from, to)?;
-        let edit = CellEdit {
-            object: column_object(org, at.column).ok_or("the column cannot be edited")?,
-            column_name: at.column.name.clone(),
-            row_name: describe::full_name(at.row).to_owned(),
-            seen_at: at.column.revision.unwrap_or_default(),
-            from,
-            to,
-            place,
-            overwrites: None,
-        };
-        edits.push((CellId::new(at), edit));
-    }
-
-    if edits.is_empty() { Err("the range has no cells that can be edited") } else { Ok(edits) }
+/// Stages a value for each selected cell, computed from the cell and its present value. `None`
+/// leaves a cell as it is.
+fn stage(model: &mut Model, change: impl Fn(Located<'_>, Value) -> Option<Value>) {
+    edit_selection(model, |model, draft, cells| {
+        cells.iter().try_for_each(|at| match change(*at, shown_value(draft, *at)) {
+            Some(value) => put(model, draft, *at, value),
+            None => Ok(()),
+        })
+    });
 }
 
-/// The place at which an edit assigns a permission set, if the matrix is limited to one. Such a
-/// matrix hides an assignment's other places, so edits that would affect them are refused.
-fn assignment_place(
+/// Stages one cell. A cell that would have the value anyway is unstaged.
+fn put(
     model: &Model,
-    kind: MatrixKind,
-    from: u8,
-    to: u8,
-) -> Result<Option<NamedPlace>, &'static str> {
-    let Some(place) = &current(model).options.place else { return Ok(None) };
+    draft: &mut Draft,
+    at: Located<'_>,
+    value: Value,
+) -> Result<(), &'static str> {
+    let (Some(column), Some(row), Some(unit)) = (at.column_id(), at.row_id(), at.unit()) else {
+        return Err("the cell cannot be edited");
+    };
+    let (row, row_name) = name_row(model, at, row, value)?;
 
-    match kind {
-        MatrixKind::UsersSets if to >= from => Ok(Some(place.clone())),
-        MatrixKind::UsersSets | MatrixKind::UserGroupsControls if to != from => {
+    // The edits of a resource's endpoints outlast a change of its levels.
+    let keeps_endpoints = value.is_granted() && is_narrowing_staged(draft, at);
+    if !keeps_endpoints {
+        draft.remove(&column, &row);
+    }
+    if keeps_endpoints || inherited_value(draft, at) != Some(value) {
+        let edit = CellEdit { row: row.clone(), seen: Some(at.committed()), value };
+        let is_narrowed = at.cell.value.limited;
+        let cell = StagedCell { row_name, unit, is_narrowed, ..new_cell(model, edit) };
+        draft.column_mut(column, &at.column.name).cells.insert(row, cell);
+    }
+    Ok(())
+}
+
+fn new_cell(model: &Model, edit: CellEdit) -> StagedCell {
+    StagedCell::new(edit, pane::fresh(model).map(|loaded| loaded.revision).unwrap_or_default())
+}
+
+/// The row that an edit applies to, and its name. A matrix that is limited to a place assigns
+/// permission sets there. It hides an assignment's other places, so edits of them are refused.
+fn name_row(
+    model: &Model,
+    at: Located<'_>,
+    row: Row,
+    value: Value,
+) -> Result<(Row, String), &'static str> {
+    let name = describe::full_name(at.row).to_owned();
+    let place = current(model).options.place.as_ref().filter(|_| value != at.committed());
+
+    match (row, place) {
+        (Row::Set(id, _), Some(named)) if value.is_granted() => {
+            Ok((Row::Set(id, Some(named.place.clone())), format!("{name} at {}", named.name)))
+        }
+        (Row::Set(..) | Row::Control(_), Some(_)) => {
             Err("this edit applies to all places: remove the limit to a place first")
         }
-        _ => Ok(None),
+        (Row::Resource(id, class), _) => {
+            Ok((Row::Resource(id, class), format!("{name} ({class})")))
+        }
+        (row, _) => Ok((row, name)),
     }
 }

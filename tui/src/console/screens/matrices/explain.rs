@@ -10,7 +10,7 @@ use ratatui::style::Style;
 use ratatui::text::Span;
 
 use super::pane::{self, Located};
-use super::{DETAILS, USAGE, cells, current, describe, draw, edit, key_of, unused};
+use super::{DETAILS, USAGE, cells, current, describe, draw, edit, grants, key_of, unused};
 use crate::console::mouse::Target;
 use crate::console::screens::prelude::*;
 use crate::console::widgets::canvas::{width, wrap};
@@ -128,14 +128,19 @@ pub fn last_use(model: &Model, at: Located<'_>) -> Option<String> {
 
 /// The staged value of a cell, and its style.
 pub fn staged(model: &Model, at: Located<'_>) -> Option<TextLine> {
-    let edit = model.matrices.draft.edit(at)?;
-    let access = describe::access_in(at.kind, describe::staged_access(at.kind, edit.to));
-    Some(match &edit.overwrites {
-        Some((author, revision)) => (
-            format!("{access}, overwriting the change by {author} in r{revision}"),
-            model.theme.warn,
-        ),
-        None => (access, model.theme.changed),
+    let draft = &model.matrices.draft;
+    let text = match cells::staged_access(draft, at) {
+        Some(access) => describe::access_in(at.kind, access),
+        None if edit::is_narrowing_staged(draft, at) => "other endpoints".to_owned(),
+        None if cells::is_undecided(draft, at) => "may change: see the preview".to_owned(),
+        None => return None,
+    };
+
+    Some(if draft.cell(at).is_some_and(|cell| cell.is_conflict) {
+        let [keep, overwrite] = ["unstage", "overwrite"].map(|action| key_of(model, action));
+        (format!("{text}, in conflict ({keep} keeps, {overwrite} overwrites)"), model.theme.warn)
+    } else {
+        (text, model.theme.changed)
     })
 }
 
@@ -196,7 +201,8 @@ fn facts(model: &Model, at: Located<'_>) -> Vec<Fact> {
     };
 
     let mut facts = vec![("Access", describe::cell_access(at.kind, value), access_style)];
-    facts.extend(staged_fact(model, at));
+    facts.extend(grants::narrowing(model, at).map(|text| ("Endpoints", text, theme.accent)));
+    facts.extend(staged(model, at).map(|(text, style)| ("Staged", text, style)));
     facts.extend(describe::earlier(model, at).map(|earlier| ("Before", earlier, theme.warn)));
     if let Some(needs) = at.row.needs {
         facts.push(("Needs", needs.to_string().replace('+', " or "), theme.text));
@@ -223,13 +229,6 @@ fn facts(model: &Model, at: Located<'_>) -> Vec<Fact> {
         }
     }
     facts
-}
-
-/// The staged edit as a sentence. An edit that overwrites another change shows its warning instead.
-fn staged_fact(model: &Model, at: Located<'_>) -> Option<Fact> {
-    let (text, style) = staged(model, at)?;
-    let sentence = model.matrices.draft.sentence(at).filter(|_| style == model.theme.changed);
-    Some(("Staged", sentence.unwrap_or(text), style))
 }
 
 fn expiry_fact(model: &Model, at: Located<'_>) -> Option<Fact> {

@@ -1,4 +1,4 @@
-//! The `bailiwick policy matrix` command that is equivalent to a screen, and saves it as CSV.
+//! The `bailiwick policy matrix` command that is equivalent to a screen, and saves it to a file.
 
 use bailiwick_policy::report::matrix::MatrixKind;
 use bailiwick_rpc::api::UNUSED_DAYS;
@@ -20,18 +20,19 @@ pub fn open(model: &mut Model, _: &mut Effects) {
     let flags = flags(model);
     let words = words(kind, &flags);
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
-    let file = format!("{}.csv", subcommand(kind).join("").replace("--", "-"));
-    let note = "The file has all rows and columns that pass the filters. An existing file is \
-                never overwritten.";
+    let file = format!("{}.xlsx", subcommand(kind).join("").replace("--", "-"));
+    let note = "A workbook (.xlsx) or CSV file with all rows and columns that pass the filters. \
+                An existing file is never overwritten.";
 
     let build = move |[file]: [FormEntry; 1]| {
-        let flags = MatrixFlags { out: Some(file.required()?.into()), ..flags.clone() };
+        let out = Some(file.required()?.into());
+        let flags = MatrixFlags { out, records_origin: true, ..flags.clone() };
         Ok(Subcommand::Policy(PolicyVerb::Matrix(AnyMatrix::Grants(Box::new(MatrixVerb::new(
             kind, flags,
         ))))))
     };
     let lines = [(fields::NEW_FILE.flag("--out"), file.as_str())];
-    Form::command("Save the matrix as CSV", note, &words, lines, build).open(model);
+    Form::command("Save the matrix", note, &words, lines, build).open(model);
 }
 
 /// The options of the screen. The command can't unfold single rows, so it unfolds all instead.

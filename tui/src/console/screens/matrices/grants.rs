@@ -1,292 +1,332 @@
-//! What the edit of a cell means for the column's object: the edited object, the commands that
-//! make the same change, and a sentence that describes it.
+//! Grants: the matrix of one access group, permission set, access control or role. A second one can
+//! be shown beside it.
 
-use std::str::FromStr;
+use bailiwick_policy::access::Narrow;
+use bailiwick_policy::ids::GroupId;
+use bailiwick_policy::matrix_cells::{BundleKind, Column, Row};
+use bailiwick_policy::object::GroupKind;
+use bailiwick_policy::permission::Action;
+use bailiwick_policy::report::matrix::{
+    Editability, Heading, HeadingKind, MatrixCell, MatrixQuery, MatrixWindow, Span,
+};
 
-use bailiwick_policy::access::{Grant, Levels};
-use bailiwick_policy::command::{Assign, Reference, Verb};
-use bailiwick_policy::ids::{OrgCode, Revision};
-use bailiwick_policy::object::{ControlGrant, Object, RoleGrant, SetGrant, User};
-use bailiwick_policy::permission::{Actions, ModuleGrant};
-use bailiwick_policy::place::{Bounds, Place};
-use bailiwick_policy::report::matrix::{Heading, HeadingKind, MatrixKind, NamedPlace};
-
-use super::describe;
-use super::draft::CellId;
+pub use super::naming::{EDIT, NEW, NEW_LIKE};
+use super::pane::{self, Located};
+use super::{BUNDLE, WINDOW, current_mut, draw, keys, matrix, options, replace_in_history};
+use crate::console::effect::Effects;
+use crate::console::navigation::edge;
+use crate::console::screens::bundles::is_predefined;
 use crate::console::screens::prelude::*;
 
-/// A staged cell. Its values are the bits of `Levels` or `Actions`, or 1 for a held row.
-#[derive(Clone, Debug)]
-pub struct CellEdit {
-    /// The object that stores the cell.
-    pub object: ObjectId,
-    pub column_name: String,
-    pub row_name: String,
-    /// The revision of the object at which the cell had the value `from`.
-    pub seen_at: Revision,
-    pub from: u8,
-    pub to: u8,
-    /// Where a permission set is given. The default is all of the user's places.
-    pub place: Option<NamedPlace>,
-    /// Who changed the cell after the user had seen it, and in which revision.
-    pub overwrites: Option<(Arc<str>, Revision)>,
+const BUNDLE_QUERY: QueryKey = QueryKey::Data(View::Grants, BUNDLE);
+/// The two shown columns, and those whose name happens to equal the ID of either.
+const COLUMNS_REQUESTED: usize = 4;
+
+/// The state of the screen.
+#[derive(Clone, Debug, Default)]
+pub struct Grants {
+    pub open: Option<Column>,
+    /// The open bundle as it was read last, unless it is new.
+    pub item: Option<Item>,
+    /// The store whose access group is being looked up.
+    store: Option<ObjectId>,
+    /// The ID of the bundle that is shown beside the open one.
+    compared: Option<String>,
 }
 
-/// A staged cell with its ID.
-pub type Entry<'a> = (&'a CellId, &'a CellEdit);
+pub static SCREEN: Screen = Screen {
+    parent: |model| Some(list_of(kind(model))),
+    keys: &keys::GRANTS_KEYS,
+    awaits: |model| match model.matrices.grants.store {
+        Some(_) => Some(BUNDLE_QUERY),
+        None => pane::awaits(model),
+    },
+    queries,
+    open: |model, _| open_in_force(model),
+    sideways,
+    close: |model| options::close(model) || model.matrices.grants.compared.take().is_some(),
+    trail,
+    draw,
+    ..matrix("Grants", View::Grants)
+};
 
-/// The object that a column stands for.
-pub fn column_object(org: &OrgCode, column: &Heading) -> Option<ObjectId> {
-    let org = org.clone();
-    let id = &column.id;
-    Some(match column.kind {
-        HeadingKind::AccessGroup => ObjectId::Group(org, id.parse().ok()?),
-        HeadingKind::PermissionSet => ObjectId::Set(org, id.parse().ok()?),
-        HeadingKind::User => ObjectId::User(org, id.parse().ok()?),
-        HeadingKind::AccessControl => ObjectId::Control(org, id.parse().ok()?),
-        HeadingKind::UserGroup => ObjectId::UserGroup(org, id.parse().ok()?),
-        HeadingKind::Role => ObjectId::Role(org, id.parse().ok()?),
-        HeadingKind::Application => ObjectId::Application(org, id.parse().ok()?),
+pub const OPEN: Binding =
+    Binding::new("open", "enter", "Grants", "View or edit the grants", |model, _| {
+        if !follow_row(model) {
+            open_in_force(model);
+        }
+    })
+    .when(has_item);
+
+/// The kind of the open bundle.
+pub fn kind(model: &Model) -> BundleKind {
+    model.matrices.grants.open.as_ref().and_then(kind_of).unwrap_or(BundleKind::Group)
+}
+
+pub fn kind_of(column: &Column) -> Option<BundleKind> {
+    Some(match column {
+        Column::Group(_) => BundleKind::Group,
+        Column::Set(_) => BundleKind::Set,
+        Column::Control(_) => BundleKind::Control,
+        Column::Role(_) => BundleKind::Role,
+        Column::New(kind, _) => *kind,
+        Column::User(_) | Column::UserGroup(_) | Column::Application(_) => return None,
+    })
+}
+
+/// The screen that lists a kind of bundle.
+pub fn list_of(kind: BundleKind) -> View {
+    match kind {
+        BundleKind::Group => View::Groups,
+        BundleKind::Set => View::Sets,
+        BundleKind::Control => View::Controls,
+        BundleKind::Role => View::Roles,
+    }
+}
+
+fn column_of(item: &Item) -> Option<Column> {
+    Some(match item {
+        Item::Group { group, .. } => Column::Group(group.id.clone()),
+        Item::Set { set, .. } => Column::Set(set.id.clone()),
+        Item::Control { control, .. } => Column::Control(control.id.clone()),
+        Item::Role { role, .. } => Column::Role(role.id.clone()),
         _ => return None,
     })
 }
 
-/// The value that an object stores for a cell.
-pub fn stored_value(object: &Object, (id, edit): Entry<'_>) -> Option<u8> {
-    let row = id.row.as_str();
-    Some(match object {
-        Object::Group(group) => group.levels(&row.parse().ok()?, id.kind.class()?).bits(),
-        Object::Set(set) => {
-            let grant = set.grants.iter().find(|grant| grant.module.as_str() == row);
-            grant.map_or(0, |grant| grant.actions.bits())
+/// The open column, if a view shows it and it is only staged.
+pub fn new_column(model: &Model, view: View) -> Option<&Column> {
+    let open = model.matrices.grants.open.as_ref();
+    open.filter(|column| view == View::Grants && matches!(column, Column::New(..)))
+}
+
+pub fn open_item(model: &mut Model, item: &Item) {
+    if let Some(column) = column_of(item) {
+        open(model, column);
+        model.matrices.grants.item = Some(item.clone());
+    }
+}
+
+pub fn open(model: &mut Model, column: Column) {
+    if model.matrices.grants.open.as_ref() != Some(&column) {
+        // Bundles of one kind have the same rows, so the filter stays.
+        if kind_of(&column) != Some(kind(model)) {
+            model.filters.remove(&View::Grants);
         }
-        Object::Control(control) => control.scopes.iter().any(|scope| scope.as_str() == row).into(),
-        Object::Role(role) => role.rights.iter().any(|right| right.as_str() == row).into(),
-        Object::User(user) => {
-            let is_at_place = |grant: &SetGrant| {
-                edit.place.as_ref().is_none_or(|named| grant.places.contains(&named.place))
-            };
-            user.more()
-                .sets
-                .iter()
-                .any(|grant| grant.set.as_str() == row && is_at_place(grant))
-                .into()
+        reset(model);
+        model.matrices.grants.open = Some(column);
+    }
+
+    go(model, View::Grants);
+    current_mut(model).action = (kind(model) == BundleKind::Set).then_some(Action::View);
+}
+
+fn reset(model: &mut Model) {
+    model.requests.forget(BUNDLE_QUERY);
+    model.requests.forget(QueryKey::Data(View::Grants, WINDOW));
+    model.cursors.remove(&View::Grants);
+    model.matrices.panes.remove(&View::Grants);
+    model.matrices.grants = Grants::default();
+}
+
+/// Closes a new bundle that is no longer staged, because it was discarded or has an ID now.
+pub fn close_if_gone(model: &mut Model) {
+    let open = new_column(model, View::Grants);
+    if open.is_some_and(|column| !model.matrices.draft.columns.contains_key(column)) {
+        replace_in_history(model, View::Grants, list_of(kind(model)));
+        reset(model);
+    }
+}
+
+/// Opens the selected bundle, or the access group in force at the selected store or till. On Home
+/// and on screens of text, it reopens the last bundle, or else opens a picker.
+pub fn open_in_force(model: &mut Model) {
+    match model.item().cloned() {
+        Some(Item::Store { group, .. }) => open_group(model, group.map(|(id, _)| id)),
+        Some(Item::Till { till, .. }) => {
+            reset(model);
+            model.filters.remove(&View::Grants);
+            model.matrices.grants.store =
+                Some(ObjectId::Store(till.org.clone(), till.store.clone()));
+            go(model, View::Grants);
         }
-        Object::UserGroup(group) => {
-            group.controls.iter().any(|grant| grant.control.as_str() == row).into()
+        Some(item) if column_of(&item).is_some() => open_item(model, &item),
+        // Other rows have no grants, so the key is the counterpart of `G`.
+        _ if model.view != View::Home && (model.view.screen().focus)(model) != Focus::Text => {
+            edge(model, true);
         }
-        Object::Application(app) => app.roles.iter().any(|grant| grant.role.as_str() == row).into(),
-        _ => return None,
+        _ => {
+            go(model, View::Grants);
+            if model.matrices.grants.open.is_none() {
+                pick_other(model, &mut Effects::new());
+            }
+        }
+    }
+}
+
+fn open_group(model: &mut Model, group: Option<GroupId>) {
+    match group {
+        Some(group) => open(model, Column::Group(group)),
+        None => model
+            .notify(Tone::Warn, "the store has no access group, so all its requests are denied"),
+    }
+}
+
+pub fn pick_other(model: &mut Model, _: &mut Effects) {
+    Picker::open(model, "Open the grants of", &[list_of(kind(model))], open_item);
+}
+
+pub fn pick_compared(model: &mut Model, _: &mut Effects) {
+    Picker::open(model, "Compare with", &[list_of(kind(model))], |model, item| {
+        model.matrices.grants.compared = Some(item.key());
+    });
+}
+
+/// Unfolds a resource to its endpoints, and otherwise acts as in any matrix.
+pub fn open_row(model: &mut Model, effects: &mut Effects) {
+    if pane::selected(model).is_some_and(|at| at.row.children > 0) {
+        options::fold(model, effects);
+    } else {
+        options::open(model, effects);
+    }
+}
+
+/// Beside a single access group, there is only its other API to move to.
+fn sideways(model: &mut Model, is_right: bool) {
+    if kind(model) == BundleKind::Group && model.matrices.grants.compared.is_none() {
+        current_mut(model).options.variant = usize::from(is_right);
+    } else {
+        pane::move_sideways(model, is_right);
+    }
+}
+
+fn queries(model: &Model) -> Result<Vec<Query>, String> {
+    let Grants { open, store, .. } = &model.matrices.grants;
+    let mut queries = if open.is_some() { super::queries(model)? } else { Vec::new() };
+
+    let id = store.clone().or_else(|| open.as_ref()?.object(model.org.as_ref()?));
+    let read = id.map(|id| Read::Get(id, model.at()));
+    queries.extend(read.map(|read| Query::read(BUNDLE_QUERY, read, Fresh::OnChange)));
+    Ok(queries)
+}
+
+/// Stores the open bundle, or opens the access group of the store that was looked up.
+pub fn on_item(model: &mut Model, item: Item) {
+    let Item::Store { group, .. } = item else {
+        model.matrices.grants.item = Some(item);
+        return;
+    };
+
+    // The user may have left the screen meanwhile.
+    if model.matrices.grants.store.take().is_some() && model.view == View::Grants {
+        open_group(model, group.map(|(id, _)| id));
+    }
+}
+
+/// The ID of the object that has the open column's cells: its own, or the one that it is a copy of.
+fn source_id(model: &Model) -> Option<&str> {
+    match model.matrices.grants.open.as_ref()? {
+        new @ Column::New(..) => {
+            model.matrices.draft.columns.get(new)?.creation.as_ref()?.like.as_deref()
+        }
+        existing => Some(existing.as_str()),
+    }
+}
+
+/// Limits a query to the open bundle, and the one that it is compared with.
+pub fn select_columns(model: &Model, query: &mut MatrixQuery) {
+    let ids = source_id(model).into_iter().chain(model.matrices.grants.compared.as_deref());
+    query.column_filter = Vec::from_iter(ids.map(|id| format!("={id}"))).join(",");
+    query.columns = Span { offset: 0, count: COLUMNS_REQUESTED };
+}
+
+/// Puts the open bundle into the first column of a window, and the compared one into the second.
+pub fn arrange_columns(model: &Model, window: &mut MatrixWindow) {
+    let position = |id: &str| window.columns.iter().position(|column| column.id == id);
+    let source = source_id(model).and_then(position);
+    let compared = model.matrices.grants.compared.as_deref().and_then(position);
+    let new = new_heading(model);
+    let is_new = new.is_some();
+
+    let shown = Vec::from_iter(source.filter(|_| !is_new).into_iter().chain(compared));
+    let existing = shown.iter().filter_map(|index| window.columns.get(*index).cloned());
+    window.columns = new.into_iter().chain(existing).collect();
+    window.column_total = window.columns.len();
+
+    for row in &mut window.rows {
+        let cell = |index: usize| row.cells.get(index).cloned();
+        let new_cell = is_new.then(|| MatrixCell {
+            value: source.and_then(cell).unwrap_or_default().value,
+            earlier: None,
+            edit: editability_in_new_column(&row.heading),
+        });
+        row.cells = new_cell.into_iter().chain(shown.iter().copied().filter_map(cell)).collect();
+    }
+}
+
+fn new_heading(model: &Model) -> Option<Heading> {
+    let name = new_column(model, View::Grants)?.as_str().to_owned();
+    Some(Heading { name, ..Heading::default() })
+}
+
+fn editability_in_new_column(row: &Heading) -> Editability {
+    match row.offered {
+        _ if row.kind == HeadingKind::Section => Editability::Derived,
+        Some(offered) if offered.is_empty() => Editability::NotOffered,
+        _ => Editability::Direct,
+    }
+}
+
+/// How a cell of the open access group is narrowed, which a window does not say.
+pub fn narrowing(model: &Model, at: Located<'_>) -> Option<String> {
+    let Some(Item::Group { group, .. }) = &model.matrices.grants.item else { return None };
+    let Row::Resource(resource, class) = at.unit()? else { return None };
+    let is_shown = model.view == View::Grants && group.id.as_str() == at.column.id;
+
+    Some(match group.cell(&resource, class).filter(|_| is_shown)?.narrow.as_ref()? {
+        Narrow::Only(_) => "excludes future endpoints".to_owned(),
+        Narrow::Except(_) => "includes future endpoints".to_owned(),
     })
 }
 
-/// Returns an object with its staged cells changed, and everything else as it was.
-pub fn edited(object: &Object, cells: &[Entry<'_>]) -> Option<Object> {
-    let mut object = object.clone();
-    for cell in cells {
-        apply(&mut object, *cell)?;
-    }
-    Some(object)
+fn name(model: &Model) -> Option<String> {
+    let Grants { open, item, .. } = &model.matrices.grants;
+    item.as_ref().map(name_of).or_else(|| Some(open.as_ref()?.as_str().to_owned()))
 }
 
-/// Changes one cell of an object. Returns `None` if the row's ID is invalid, or if the object has
-/// no cells.
-fn apply(object: &mut Object, (id, edit): Entry<'_>) -> Option<()> {
-    let row = id.row.as_str();
-    let is_granted = edit.to != 0;
-    match object {
-        Object::Group(group) => {
-            let mut grant = level_grant((id, edit))?;
-            let present = group.cell(&grant.resource, grant.class);
-            grant.narrow = present.and_then(|present| present.narrow.clone());
-            let key = |grant: &Grant| (grant.resource.clone(), grant.class);
-            replace(&mut Arc::make_mut(group).grants, grant, is_granted, key);
-        }
-        Object::Set(set) => {
-            let key = |grant: &ModuleGrant| grant.module.clone();
-            replace(&mut Arc::make_mut(set).grants, module_grant((id, edit))?, is_granted, key);
-        }
-        Object::Control(control) => {
-            replace(&mut Arc::make_mut(control).scopes, row.parse().ok()?, is_granted, Clone::clone)
-        }
-        Object::Role(role) => {
-            replace(&mut Arc::make_mut(role).rights, row.parse().ok()?, is_granted, Clone::clone)
-        }
-        Object::UserGroup(group) => {
-            let control = row.parse().ok()?;
-            let grant = ControlGrant { control, places: Vec::new(), bounds: Bounds::ALWAYS };
-            let key = |grant: &ControlGrant| grant.control.clone();
-            replace(&mut Arc::make_mut(group).controls, grant, is_granted, key);
-        }
-        Object::Application(application) => {
-            let application = Arc::make_mut(application);
-            let grant = RoleGrant { role: row.parse().ok()?, bounds: Bounds::ALWAYS };
-            replace(&mut application.roles, grant, is_granted, |grant| grant.role.clone());
-            // Any assignment removes the inert roles (APP-15).
-            application.inert_roles = Arc::default();
-        }
-        Object::User(user) => *user = Arc::new(with_set(user, (id, edit))?),
-        _ => return None,
-    }
-    Some(())
+/// The name of the open bundle and its origin, on this screen.
+pub fn title(model: &Model) -> Option<String> {
+    let name = name(model).filter(|_| model.view == View::Grants)?;
+    let origin = match &model.matrices.grants.item {
+        None if new_column(model, View::Grants).is_some() => "new",
+        None => return Some(name),
+        Some(item) if is_built_in(item) => "built-in",
+        Some(_) => "custom",
+    };
+    Some(format!("{name} ({origin})"))
 }
 
-/// Replaces or removes the entry with the same key in a sorted list.
-fn replace<T: Clone, K: Ord>(
-    list: &mut Arc<Vec<T>>,
-    entry: T,
-    is_granted: bool,
-    key: impl Fn(&T) -> K,
-) {
-    let list = Arc::make_mut(list);
-    let wanted = key(&entry);
-
-    list.retain(|other| key(other) != wanted);
-    if is_granted {
-        list.insert(list.partition_point(|other| key(other) < wanted), entry);
-    }
+pub fn is_built_in(item: &Item) -> bool {
+    matches!(item, Item::Group { group, .. } if group.kind == GroupKind::BuiltIn)
+        || is_predefined(item)
 }
 
-/// Returns the user with a permission set assigned or removed. New places are added to a permanent
-/// assignment of the set, if there is one.
-fn with_set(user: &User, (id, edit): Entry<'_>) -> Option<User> {
-    let set = id.row.parse().ok()?;
-    let mut more = user.more().clone();
-    if edit.to == 0 {
-        more.sets.retain(|grant| grant.set != set);
-        return Some(user.with_more(more));
+fn trail(model: &Model) -> Vec<String> {
+    let list = list_of(kind(model)).title().to_owned();
+    [Some(list), name(model), Some(View::Grants.title().to_owned())].into_iter().flatten().collect()
+}
+
+fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
+    let Grants { open, store, .. } = &model.matrices.grants;
+    if open.is_some() {
+        return draw::draw(model, canvas, area);
     }
 
-    let places = assigned_places(user, edit);
-    match more.sets.iter_mut().find(|grant| grant.set == set && grant.bounds.is_always()) {
-        Some(grant) => {
-            grant.places.extend(places);
-            grant.places.sort();
-        }
-        None => more.sets.push(SetGrant { set, places, bounds: Bounds::ALWAYS }),
-    }
-    more.sets.sort();
-    Some(user.with_more(more))
-}
-
-fn assigned_places(user: &User, edit: &CellEdit) -> Vec<Place> {
-    match &edit.place {
-        Some(named) => vec![named.place.clone()],
-        None => user.more().places.clone(),
-    }
-}
-
-fn level_grant((id, edit): Entry<'_>) -> Option<Grant> {
-    Some(Grant::whole(id.row.parse().ok()?, id.kind.class()?, Levels::from_bits_truncate(edit.to)))
-}
-
-fn module_grant((id, edit): Entry<'_>) -> Option<ModuleGrant> {
-    Some(ModuleGrant {
-        module: id.row.parse().ok()?,
-        actions: Actions::from_bits_truncate(edit.to),
-    })
-}
-
-/// Whether one command can change these cells of an object. Assignments are either added or
-/// removed: replacing them all would also replace those that the user may not see.
-pub fn fit_one_command(object: &Object, cells: &[Entry<'_>]) -> bool {
-    let has_assignments =
-        matches!(object, Object::User(_) | Object::UserGroup(_) | Object::Application(_));
-    !has_assignments || verb(cells) != Verb::Set
-}
-
-fn verb(cells: &[Entry<'_>]) -> Verb {
-    match cells.iter().filter(|(_, edit)| edit.to == 0).count() {
-        0 => Verb::Add,
-        removed if removed == cells.len() => Verb::Remove,
-        _ => Verb::Set,
-    }
-}
-
-/// The command that changes cells of one object. The cells must [`fit_one_command`].
-pub fn command(object: &Object, cells: &[Entry<'_>]) -> Option<Command> {
-    let org = object.org()?.clone();
-    let verb = verb(cells);
-    let name = None;
-    let description = None;
-    let rows = || cells.iter().map(|(id, _)| id.row.as_str());
-    Some(match edited(object, cells)? {
-        Object::Group(group) => {
-            let cells = cells.iter().copied().map(level_grant).collect::<Option<_>>()?;
-            let group = group.id.clone().into();
-            Command::EditGroup { org, group, name, description, cells, widen: Vec::new() }
-        }
-        Object::Set(set) => {
-            let grants = cells.iter().copied().map(module_grant).collect::<Option<_>>()?;
-            Command::EditSet { org, set: set.id.as_str().into(), name, description, grants }
-        }
-        Object::Control(control) => {
-            let scopes = operands(verb, &control.scopes, cells)?;
-            let control = Reference::from(control.id.as_str());
-            Command::EditControl { org, control, name, description, verb, scopes, audience: None }
-        }
-        Object::Role(role) => {
-            let rights = operands(verb, &role.rights, cells)?;
-            let role = role.id.as_str().into();
-            Command::EditRole { org, role, name, description, verb, rights }
-        }
-        Object::User(user) => {
-            let assign = |(id, edit): &Entry<'_>| {
-                let places = if edit.to == 0 { Vec::new() } else { assigned_places(&user, edit) };
-                Assign::new(id.row.as_str()).at(places)
-            };
-            let sets = cells.iter().map(assign).collect();
-            Command::AssignSets { org, user: user.id.clone(), verb, sets, permissions: Vec::new() }
-        }
-        Object::UserGroup(group) => {
-            let group = group.id.as_str().into();
-            let controls = rows().map(Assign::new).collect();
-            Command::AssignControls { org, group, verb, controls, users: Vec::new() }
-        }
-        Object::Application(application) => {
-            let roles = rows().map(Assign::new).collect();
-            Command::AssignRoles { org, application: application.id.clone(), verb, roles }
-        }
-        _ => return None,
-    })
-}
-
-/// The values that a command lists: the whole edited list for `Set`, and otherwise the rows of the
-/// added or removed cells.
-fn operands<T: Clone + FromStr>(verb: Verb, edited: &[T], cells: &[Entry<'_>]) -> Option<Vec<T>> {
-    match verb {
-        Verb::Set => Some(edited.to_vec()),
-        Verb::Add | Verb::Remove => cells.iter().map(|(id, _)| id.row.parse().ok()).collect(),
-    }
-}
-
-/// Describes the edit of one cell.
-pub fn sentence(object: &Object, (id, edit): Entry<'_>) -> String {
-    use MatrixKind::*;
-    let column = &edit.column_name;
-    let row = describe::row_name(id.kind, &edit.row_name);
-    match (id.kind, edit.to) {
-        (UsersSets | UserGroupsControls | ApplicationsRoles, 0) => {
-            format!("Take {row} away from {column}")
-        }
-        (_, 0) => format!("Remove {row} from {column}"),
-        (GroupsData | GroupsConfig | SetsModules, to) => {
-            let access = describe::access(describe::staged_access(id.kind, to));
-            format!("Set {row} to {access} in {column}")
-        }
-        (UsersSets, _) => {
-            let places = match (&edit.place, object) {
-                (Some(named), _) => vec![named.name.clone()],
-                (None, Object::User(user)) => {
-                    user.more().places.iter().map(ToString::to_string).collect()
-                }
-                (None, _) => Vec::new(),
-            };
-            format!("Give {column} {row} at {}", describe::join_names(&places, 0))
-        }
-        (UserGroupsControls | ApplicationsRoles, _) => format!("Give {column} {row}"),
-        (ControlsScopes | RolesPrivileges | RolesEndpoints | UsersModules, _) => {
-            format!("Add {row} to {column}")
-        }
-    }
+    let load = match model.requests.error(BUNDLE_QUERY) {
+        _ if store.is_none() => Load::Ready,
+        Some(error) => Load::Failed(error.clone()),
+        None => Load::Loading,
+    };
+    let empty = ("No group selected", "Press g to select a group, or 4 to list all groups.");
+    absent(canvas, area, &load, false, empty);
 }

@@ -1,28 +1,33 @@
 //! The permission matrices: many bundles or subjects side by side on one grid.
 //!
-//! The five screens share all their code. Each has a [`Pane`] with its own filters and window, and
-//! all stage their cells in one [`Draft`].
+//! The screens share all their code. Each has a [`Pane`] with its own filters and window, and all
+//! stage their cells in one [`Draft`].
 
 mod cells;
 mod describe;
-mod draft;
+pub mod draft;
 mod draw;
 mod edit;
 mod explain;
 mod export;
-mod grants;
+pub mod grants;
+pub mod import;
 mod keys;
+mod naming;
 mod options;
 mod pane;
+pub mod staged;
 mod unused;
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use bailiwick_policy::report::matrix::MatrixKind;
+use bailiwick_policy::matrix_cells::BundleKind;
+use bailiwick_policy::report::matrix::{HeadingKind, MatrixKind};
 
 use self::draft::Draft;
-pub use self::draft::{awaited, draft_queries, restage};
+pub use self::draft::restage;
+pub use self::import::OPEN as IMPORT;
 pub use self::options::parse_earlier;
 pub use self::pane::Earlier;
 use self::pane::Pane;
@@ -34,7 +39,10 @@ use crate::console::filter::MATRIX_NAMES;
 #[derive(Clone, Debug, Default)]
 pub struct Matrices {
     panes: BTreeMap<View, Pane>,
-    draft: Draft,
+    pub draft: Draft,
+    pub grants: grants::Grants,
+    staged: staged::StagedCells,
+    import: import::Import,
 }
 
 pub static GROUPS: Screen =
@@ -49,17 +57,18 @@ pub const OPEN: Binding =
     Binding::new("open-matrix", "+", "Matrix", "Compare them all in a matrix", open_related)
         .rowless();
 
-/// The numbers of a view's queries. Those of the draft follow them.
+/// The numbers of a view's queries.
 const WINDOW: u8 = 0;
 const DETAILS: u8 = 1;
 const USAGE: u8 = 2;
 const GROUP_USAGE: u8 = 3;
 const REVISION: u8 = 4;
+const BUNDLE: u8 = 5;
 
 const fn matrix(title: &'static str, view: View) -> Screen {
     Screen {
         title,
-        keys: keys::KEYS,
+        keys: &keys::KEYS,
         filter: Some(MATRIX_NAMES),
         age_query: Some(QueryKey::Data(view, WINDOW)),
         awaits: pane::awaits,
@@ -87,10 +96,16 @@ fn open_related(model: &mut Model, _: &mut Effects) {
     go(model, matrix);
 }
 
-/// The matrices of a view, each with its name on the variant switch.
-fn variants(view: View) -> &'static [(&'static str, MatrixKind)] {
+/// The matrices of the current view, each with its name on the variant switch.
+fn variants(model: &Model) -> &'static [(&'static str, MatrixKind)] {
     use MatrixKind::*;
-    match view {
+    match model.view {
+        View::Grants => match grants::kind(model) {
+            BundleKind::Group => &[("Data", GroupsData), ("Config", GroupsConfig)],
+            BundleKind::Set => &[("Modules", SetsModules)],
+            BundleKind::Control => &[("Scopes", ControlsScopes)],
+            BundleKind::Role => &[("Privileges", RolesPrivileges)],
+        },
         View::SetMatrix => &[("Modules", SetsModules)],
         View::UserMatrix => &[("Assigned sets", UsersSets), ("Effective rights", UsersModules)],
         View::ControlMatrix => &[("Scopes", ControlsScopes), ("User groups", UserGroupsControls)],
@@ -107,6 +122,26 @@ fn variants(view: View) -> &'static [(&'static str, MatrixKind)] {
 pub fn unload(model: &mut Model) {
     if let Some(pane) = model.matrices.panes.get_mut(&model.view) {
         pane.loaded = None;
+    }
+}
+
+/// The action and the resource of a check for the selected row of a matrix.
+pub fn selected_access(model: &Model) -> Option<(String, String)> {
+    let row = pane::selected(model)?.row;
+    match row.kind {
+        HeadingKind::Endpoint => {
+            row.name.split_once(' ').map(|(method, path)| (method.to_owned(), path.to_owned()))
+        }
+        HeadingKind::Scope => Some(("use".to_owned(), format!("scope:{}", row.id))),
+        HeadingKind::Module => Some(("view".to_owned(), format!("module:{}", row.id))),
+        _ => None,
+    }
+}
+
+/// Leads everything that would return to a view, whose subject is gone, to another one.
+fn replace_in_history(model: &mut Model, gone: View, other: View) {
+    for view in model.history.iter_mut().chain([&mut model.view]).filter(|view| **view == gone) {
+        *view = other;
     }
 }
 
@@ -141,7 +176,9 @@ fn respond(model: &mut Model, key: QueryKey, read: &Read, result: Result<Respons
             pane::on_window(model, view, request, *reply)
         }
         (QueryKey::Data(view, REVISION), _, result) => options::on_revision(model, view, result),
-        (_, Read::Get(id, _), result) => draft::on_object(model, id, result),
+        (QueryKey::Data(_, BUNDLE), _, Ok(Response::Get(reply))) => {
+            grants::on_item(model, reply.item)
+        }
         (_, _, result) => keep_reply(model, key, read, result),
     }
 }

@@ -19,7 +19,7 @@ const COLUMN_FILTER: FormField = FormField::text("Columns", "").list();
 const COMPARE_WITH: FormField = FormField::text("Compare with", "");
 
 pub fn has_variants(model: &Model) -> Result<(), &'static str> {
-    if variants(model.view).len() > 1 { Ok(()) } else { Err("this matrix has no variants") }
+    if variants(model).len() > 1 { Ok(()) } else { Err("this matrix has no variants") }
 }
 
 /// Shows the next variant. A filter stays only if its axis lists the same kind of object.
@@ -28,7 +28,7 @@ pub fn next_variant(model: &mut Model, _: &mut Effects) {
     // Folding applies to the rows of the matrix, even if they are shown as columns.
     let old_folded_axis = pane::kind(model).rows_title();
 
-    let variant_count = variants(model.view).len();
+    let variant_count = variants(model).len();
     let options = &mut current_mut(model).options;
     options.variant = (options.variant + 1) % variant_count;
 
@@ -232,10 +232,12 @@ pub fn is_restricted(options: &Options) -> bool {
 /// is gone. Returns false if there was nothing to close.
 pub fn close(model: &mut Model) -> bool {
     let has_row_filter = !model.filter_text(model.view).is_empty();
+    // The grants of one permission set are always edited action by action.
+    let can_leave_actions = model.view != View::Grants;
     let pane = current_mut(model);
     if std::mem::take(&mut pane.is_explaining)
         || pane.range_start.take().is_some()
-        || pane.action.take().is_some()
+        || pane.action.take_if(|_| can_leave_actions).is_some()
     {
         return true;
     }

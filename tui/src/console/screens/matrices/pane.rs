@@ -5,13 +5,16 @@
 //! the request and for the window, but a [`Located`] cell keeps the axes of its [`MatrixKind`].
 
 use bailiwick_policy::ids::{Revision, Tick};
+use bailiwick_policy::limits::PAGE_ROWS_MAX;
+use bailiwick_policy::matrix_cells::{Column, Row, Value};
 use bailiwick_policy::permission::Action;
 use bailiwick_policy::report::matrix::{
-    Folding, Heading, MatrixCell, MatrixKind, MatrixQuery, MatrixWindow, NamedPlace, Span,
+    Access, Folding, Heading, HeadingKind, InactiveReason, MatrixCell, MatrixKind, MatrixQuery,
+    MatrixWindow, NamedPlace, Span,
 };
 use bailiwick_rpc::api::{MatrixReply, MatrixRequest};
 
-use super::{WINDOW, cells, current, current_mut, draw, variants};
+use super::{WINDOW, cells, current, current_mut, draft, draw, grants, variants};
 use crate::console::effect::Effects;
 use crate::console::screens::prelude::*;
 use crate::console::widgets::grid::{Extent, Geometry, Point, Viewport};
@@ -40,6 +43,8 @@ pub struct Pane {
     omits_margins: bool,
     /// The row and column filters to which the cursor's position applies.
     filters: [String; 2],
+    /// The row that the cursor was on when the filter of one bundle's grants was cleared.
+    sought: Option<Heading>,
 }
 
 /// What the user has chosen to see, apart from the row filter.
@@ -71,6 +76,9 @@ pub enum Earlier {
 pub struct Loaded {
     pub request: MatrixRequest,
     pub window: MatrixWindow,
+    pub revision: Revision,
+    /// The column that the first heading stands for, if that column is only staged.
+    new_column: Option<Column>,
     is_transposed: bool,
     extent: Extent,
 }
@@ -82,6 +90,43 @@ pub struct Located<'a> {
     pub row: &'a Heading,
     pub column: &'a Heading,
     pub cell: &'a MatrixCell,
+    new_column: Option<&'a Column>,
+}
+
+impl Located<'_> {
+    pub fn column_id(self) -> Option<Column> {
+        self.new_column.cloned().or_else(|| Column::of_heading(self.column.kind, &self.column.id))
+    }
+
+    /// `None` for a row that summarises others, or that follows from them.
+    pub fn row_id(self) -> Option<Row> {
+        Row::of_heading(self.kind, self.row.kind, &self.row.id)
+    }
+
+    /// The resource of an endpoint, or else the row itself.
+    pub fn unit(self) -> Option<Row> {
+        match (self.row.kind, &self.row.parent) {
+            (HeadingKind::Endpoint, Some(resource)) => {
+                Row::of_heading(self.kind, HeadingKind::Resource, resource)
+            }
+            _ => self.row_id(),
+        }
+    }
+
+    /// What the column's object itself grants in the cell.
+    pub fn committed(self) -> Value {
+        let sources = &self.cell.value.sources;
+        match self.cell.value.access {
+            Access::Levels(levels) => levels.into(),
+            Access::Actions(actions) => actions.into(),
+            Access::Held => Value::HELD,
+            // An inactive assignment still counts, unless it is inert.
+            Access::Inactive => {
+                sources.iter().all(|source| source.inactive != Some(InactiveReason::Inert)).into()
+            }
+            Access::None | Access::Implied | Access::Summary(_) => Value::NONE,
+        }
+    }
 }
 
 impl Pane {
@@ -149,7 +194,16 @@ impl Loaded {
         let row = self.window.rows.get(at.row.checked_sub(self.window.row_offset)?)?;
         let cell = row.cells.get(at.column.checked_sub(self.window.column_offset)?)?;
         let column = self.window_column(at.column)?;
-        Some(Located { kind: self.kind(), row: &row.heading, column, cell })
+        let new_column = self.new_column.as_ref().filter(|_| at.column == 0);
+        Some(Located { kind: self.kind(), row: &row.heading, column, cell, new_column })
+    }
+
+    /// All loaded cells.
+    pub fn cells(&self) -> impl Iterator<Item = Located<'_>> {
+        let [rows, columns] = self.headings().map(|(first, all)| first..first + all.len());
+        let points =
+            rows.flat_map(move |row| columns.clone().map(move |column| Point { row, column }));
+        points.filter_map(|at| self.cell(at))
     }
 
     pub fn geometry(&self, area: Rect) -> Geometry {
@@ -214,14 +268,16 @@ pub fn transpose(model: &mut Model, _: &mut Effects) {
 
 /// The matrix that the variant switch selects.
 pub fn kind(model: &Model) -> MatrixKind {
-    let variant = variants(model.view).get(current(model).options.variant);
+    let variant = variants(model).get(current(model).options.variant);
     variant.map(|(_, kind)| *kind).unwrap_or_default()
 }
 
 /// Whether rows and columns without a grant are hidden. Sets, controls and roles grant few of their
-/// many rows, so that is their default, unless a filter asks for certain rows.
+/// many rows, so that is their default, unless a filter asks for certain rows or the column is new.
 pub fn is_granted_only(model: &Model) -> bool {
-    let is_sparse = matches!(model.view, View::SetMatrix | View::ControlMatrix | View::RoleMatrix);
+    let is_sparse = kind(model).class().is_none()
+        && model.view != View::UserMatrix
+        && grants::new_column(model, model.view).is_none();
     let by_default = is_sparse && model.filter_text(model.view).is_empty();
     current(model).options.granted_only.unwrap_or(by_default)
 }
@@ -242,7 +298,7 @@ pub fn window_request(model: &Model) -> MatrixRequest {
     let [row_filter, column_filter] =
         swapped(is_transposed(model), [model.filter_text(model.view), &options.column_filter]);
 
-    let query = MatrixQuery {
+    let mut query = MatrixQuery {
         kind: kind(model),
         rows,
         columns,
@@ -255,6 +311,9 @@ pub fn window_request(model: &Model) -> MatrixRequest {
         stores: options.stores.clone(),
         complete: false,
     };
+    if model.view == View::Grants {
+        grants::select_columns(model, &mut query);
+    }
 
     let compare_with = match options.earlier {
         Some(Earlier::Revision(revision)) => Some(revision),
@@ -361,7 +420,8 @@ fn estimate_page(area: Rect) -> Point {
     }
 }
 
-/// Makes the requested spans cover the visible page, with a margin for scrolling.
+/// Makes the requested spans cover the visible page, with a margin for scrolling, and the rows of
+/// the selected range if one window can hold them.
 fn update_spans(pane: &mut Pane, page: Point) {
     let margin = if pane.omits_margins {
         Point::default()
@@ -369,9 +429,18 @@ fn update_spans(pane: &mut Pane, page: Point) {
         Point { row: page.row, column: page.column / 2 }
     };
 
+    let range_row = pane.range_start.map_or(pane.first.row, |start| start.row);
+    let top = pane.first.row.min(range_row);
+    let height = (pane.first.row + page.row).max(range_row + 1) - top;
+    let covers_range = pane.range_start.is_some()
+        && !pane.omits_margins
+        && height + 2 * margin.row <= PAGE_ROWS_MAX;
+    let (top, height) = if covers_range { (top, height) } else { (pane.first.row, page.row) };
+
     let [rows, columns] = pane.spans;
+    let all_rows = pane.sought.is_some().then_some(Span { offset: 0, count: PAGE_ROWS_MAX });
     pane.spans = [
-        covering_span(rows, pane.first.row, page.row, margin.row),
+        all_rows.unwrap_or_else(|| covering_span(rows, top, height, margin.row)),
         covering_span(columns, pane.first.column, page.column, margin.column),
     ];
 }
@@ -381,6 +450,8 @@ fn restart_filtered_axes(model: &mut Model) {
     let row_filter = model.filter_text(model.view).to_owned();
     let shows_effective_rights = kind(model) == MatrixKind::UsersModules;
     let is_transposed = is_transposed(model);
+    let keeps_row = model.view == View::Grants && row_filter.is_empty();
+    let cursor = viewport(model).cursor;
     let pane = current_mut(model);
 
     let [old_row_filter, old_column_filter] = &pane.filters;
@@ -399,6 +470,8 @@ fn restart_filtered_axes(model: &mut Model) {
         pane.first.column = 0;
     }
     if rows_changed {
+        let loaded = pane.loaded.as_ref().filter(|_| keeps_row);
+        pane.sought = loaded.and_then(|loaded| loaded.row(cursor.row)).cloned();
         pane.first.row = 0;
         model.cursors.remove(&model.view);
     }
@@ -416,13 +489,20 @@ fn covering_span(span: Span, first: usize, page: usize, margin: usize) -> Span {
 }
 
 /// Stores a window. The cursor stays on its row and column, even if their indices have changed.
-pub fn on_window(model: &mut Model, view: View, request: &MatrixRequest, reply: MatrixReply) {
+pub fn on_window(model: &mut Model, view: View, request: &MatrixRequest, mut reply: MatrixReply) {
+    if view == View::Grants {
+        grants::arrange_columns(model, &mut reply.window);
+    }
+
+    let new_column = grants::new_column(model, view).cloned();
     let pane = model.matrices.panes.entry(view).or_default();
     let row = &mut model.cursors.entry(view).or_default().at;
     let old = pane.loaded.take();
     let mut new = Loaded {
         request: request.clone(),
         window: reply.window,
+        revision: reply.revision,
+        new_column,
         is_transposed: pane.is_transposed(view),
         extent: Extent::default(),
     };
@@ -433,12 +513,25 @@ pub fn on_window(model: &mut Model, view: View, request: &MatrixRequest, reply: 
         pane.column = cursor.column;
     }
 
+    if let Some(sought) = pane.sought.take() {
+        let [rows, _] = new.headings();
+        *row = find_heading(&rows, &sought).unwrap_or(*row);
+        pane.spans = Default::default();
+    }
+
     // Within the same matrix the widths only grow, so that columns do not shift while scrolling.
     match old.filter(|old| old.is_part_of(request) && old.total() == new.total()) {
         Some(old) => new.extent = old.extent,
         None => {
             pane.range_start = None;
             pane.omits_margins = false;
+
+            // The grants of one bundle open on a row that can be edited.
+            let starts_with_section =
+                new.row(0).is_some_and(|first| first.kind == HeadingKind::Section && !first.folded);
+            if view == View::Grants && *row == 0 && starts_with_section {
+                *row = 1;
+            }
         }
     }
     new.extent = cells::measure(new.extent, &new);
@@ -447,7 +540,13 @@ pub fn on_window(model: &mut Model, view: View, request: &MatrixRequest, reply: 
         pane.omits_margins = true;
         pane.spans = Default::default();
     }
-    pane.loaded = Some(new);
+
+    // A matrix that is limited to a place hides the assignments elsewhere.
+    let can_rebase = request.query.place.is_none() && draft::check_unsent(model).is_ok();
+    if can_rebase && let Some(warning) = model.matrices.draft.rebase(&new) {
+        model.notify(Tone::Warn, warning);
+    }
+    model.matrices.panes.entry(view).or_default().loaded = Some(new);
 }
 
 /// Finds the position in a new window that corresponds to the cursor in the old one.

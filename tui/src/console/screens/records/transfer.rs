@@ -6,7 +6,7 @@ use bailiwick_admin::import::ImportKind;
 use bailiwick_policy::selector::Selector;
 
 use crate::cli::args::{
-    Destination, Export, Import, LabelFlags, LayoutFlags, OpenApiFlags, UserImportFlags,
+    Destination, Export, Import, LabelFlags, LayoutFlags, OpenApiFlags, PlaceFlags, UserImportFlags,
 };
 use crate::console::effect::Effects;
 use crate::console::screens::answers::none_runs;
@@ -59,6 +59,7 @@ pub fn import_args(kind: ImportKind) -> Import {
         layout: LayoutFlags::default(),
         users: UserImportFlags::default(),
         labels: LabelFlags::default(),
+        places: PlaceFlags::default(),
         daily_hours: false,
         time_zone_alias: Vec::new(),
         openapi: OpenApiFlags::default(),

@@ -8,7 +8,7 @@ use std::ops::Range;
 use bailiwick_policy::action_resource::ActionResource;
 use bailiwick_policy::ids::Tick;
 use bailiwick_policy::limits::PAGE_ROWS_MAX;
-use bailiwick_policy::name::fold;
+use bailiwick_policy::name::search_form;
 use bailiwick_policy::permission::Action;
 use bailiwick_policy::report::list::{Anchor, ListQuery};
 
@@ -282,13 +282,13 @@ fn matching_dates(model: &Model, text: &str) -> Vec<Entry> {
 
 /// Keeps the entries that contain every word of the text. Exact matches come first.
 fn search(mut entries: Vec<Entry>, text: &str) -> Vec<Entry> {
-    let text = fold(text);
+    let text = search_form(text);
     if text.is_empty() {
         return entries;
     }
 
     entries.retain(|entry| {
-        let search_text = fold(&format!("{} {}", entry.label, entry.detail));
+        let search_text = search_form(&format!("{} {}", entry.label, entry.detail));
         // A rule writes `issue refund` as `refund/issue`.
         text.split([' ', '/']).all(|word| search_text.contains(word))
     });
@@ -300,7 +300,7 @@ fn search(mut entries: Vec<Entry>, text: &str) -> Vec<Entry> {
 /// Whether a case-folded text is an entry's label, its detail, or the code in its ID.
 fn is_exact_match(entry: &Entry, text: &str) -> bool {
     let code = entry.detail.split_once(':').map_or("", |(_, code)| code);
-    [&entry.label, &entry.detail, code].iter().any(|name| fold(name) == text)
+    [&entry.label, &entry.detail, code].iter().any(|name| search_form(name) == text)
 }
 
 /// Every action on a sub-module, of a rule or of an action table, and every endpoint and scope.

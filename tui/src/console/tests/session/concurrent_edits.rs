@@ -4,7 +4,7 @@
 use bailiwick_policy::access::{Class, Grant, Levels};
 use bailiwick_policy::command::*;
 use bailiwick_policy::ids::ObjectId;
-use bailiwick_rpc::api::{SubmitRequest, decode_command};
+use bailiwick_rpc::api::SubmitRequest;
 
 use crate::api::{Api, SubmitOutcome};
 use crate::console::effect::Effect;
@@ -33,25 +33,6 @@ fn edit_self_checkout(description: Option<&str>, cells: Vec<Grant>) -> Command {
         cells,
         widen: Vec::new(),
     }
-}
-
-#[test]
-fn an_access_control_edit_sends_only_the_changed_scopes() {
-    let mut driver = Driver::over(staffed());
-    let mut named = |keys: &str, text: &str, then: &str| {
-        driver.press(keys).type_text(text).press(then);
-        apply(&mut driver);
-        match driver.sent.last().map(|sent| decode_command(&sent.command)) {
-            Some(Ok(Command::EditControl { verb, scopes, .. })) => (verb, scopes.len()),
-            other => panic!("{other:?}"),
-        }
-    };
-    assert_eq!(
-        named("4 tab tab / o r d e r s enter enter /", "notes.mine", "enter space p"),
-        (Verb::Add, 1)
-    );
-    assert_eq!(named("4 tab tab e", "Orders and notes", "enter enter p"), (Verb::Add, 0));
-    assert_eq!(named("4 tab tab enter /", "notes.mine", "enter space p"), (Verb::Remove, 1));
 }
 
 #[test]
@@ -184,26 +165,17 @@ fn a_late_outcome_of_an_earlier_change_does_not_replace_the_undo_target() {
 }
 
 #[test]
-fn an_edit_that_someone_else_already_made_is_dropped_with_a_message() {
+fn an_edit_that_someone_else_already_made_changes_nothing() {
     let mut driver = Driver::settled();
-    driver
-        .press("4 /")
-        .type_text("self")
-        .press("enter enter /")
-        .type_text("points")
-        .press("enter r 1");
+    driver.press("4 end enter /").type_text("points").press("enter r 1");
     driver
         .world
         .given(edit_self_checkout(None, vec![Grant::whole(id("Points"), Class::Data, Levels::R)]));
     driver.press("p");
+    assert_shows(&driver, &["the policy is already in this state"], &["conflict"]);
+
+    driver.press("4 enter").seconds(1);
     assert!(driver.model.stage.edits.is_empty(), "{}", driver.screen());
-    assert!(
-        driver.screen().contains(
-            "this change has already been made: Set Points (Data) to Read in Self-checkout"
-        ),
-        "{}",
-        driver.screen()
-    );
 }
 
 #[test]
@@ -269,7 +241,7 @@ fn with_rule() -> Driver {
 rules: { till: { group: cashiers, allow: refund/issue, if: [resource.amount in 0..50] } }";
 
     let mut driver = with_policy(policy.as_bytes());
-    driver.press("5 tab");
+    driver.press("5 backtab");
     driver
 }
 

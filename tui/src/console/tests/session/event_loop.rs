@@ -17,7 +17,7 @@ use crate::console::query::QueryKey;
 use crate::console::runtime::{Host, run, text_of};
 use crate::console::screen::View;
 use crate::console::terminal::SUSPEND;
-use crate::console::tests::driver::event_of;
+use crate::console::tests::driver::{event_of, target};
 use crate::console::tests::world::{ORG, retailer};
 use crate::console::theme::{Background, Theme, ThemeName};
 use crate::testing::Fake;
@@ -63,7 +63,7 @@ where
     F: Future<Output = ()>,
 {
     let theme = Theme::new(ThemeName::Default, Background::Dark);
-    let mut model = Model::new(ORG.parse().ok(), "dev", false, theme, Keymap::default());
+    let mut model = Model::new(target(), theme, Keymap::default());
     let mut terminal = Terminal::new(TestBackend::new(100, 30)).expect("a screen in memory");
     let mut host = Noted::default();
     let (keys, events) = unbounded();
@@ -82,6 +82,22 @@ async fn press(keys: &UnboundedSender<Input>, list: &str) {
         let _ended = keys.unbounded_send(event_of(key));
         tokio::time::sleep(Duration::from_millis(200)).await;
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn after_a_switch_writes_and_health_belong_to_the_other_cluster() {
+    let first = Arc::new(retailer());
+    let second = Arc::new(retailer());
+    second.health.send_modify(|health| health.node = Some(3));
+    first.save_profile("live", ORG, second.clone());
+
+    let ran = console(first.clone(), |keys, _signals| async move {
+        press(&keys, "ctrl-o l i v e enter 2 A p enter y").await;
+    })
+    .await;
+
+    assert_eq!((first.ids().len(), second.ids().len()), (0, 1), "{}", ran.screen);
+    assert!(ran.screen.contains(" LIVE ") && ran.screen.contains("node 3"), "{}", ran.screen);
 }
 
 #[tokio::test(start_paused = true)]

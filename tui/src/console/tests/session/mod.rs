@@ -5,3 +5,4 @@ pub(crate) mod event_loop;
 pub(crate) mod races;
 pub(crate) mod sign_in;
 pub(crate) mod signed_out;
+pub(crate) mod switch;

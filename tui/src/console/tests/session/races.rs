@@ -61,12 +61,9 @@ fn reusing_the_name_of_a_staged_group_shows_its_staged_grants() {
         .press("enter enter esc n")
         .type_text("night")
         .press("enter enter");
-    let staged = driver.model.stage.edits.first().and_then(|staged| staged.cells.as_ref());
-    assert!(
-        staged.is_some_and(|cells| Some(&cells.bundle) == driver.model.grants.bundle.as_ref()),
-        "{}",
-        driver.screen()
-    );
+    let screen = driver.screen();
+    assert_eq!(driver.model.matrices.draft.columns.len(), 1);
+    assert!(screen.contains("Night (new)") && screen.contains("RW"), "{screen}");
 }
 
 #[test]
@@ -74,7 +71,7 @@ fn discarding_a_new_group_closes_its_grants_screen() {
     let mut driver = Driver::settled();
     driver.press("4 n").type_text("Ghost").press("enter enter b p d");
     assert_eq!(
-        (driver.model.view, &driver.model.grants.open),
+        (driver.model.view, &driver.model.matrices.grants.open),
         (View::Groups, &None),
         "{}",
         driver.screen()
@@ -98,16 +95,14 @@ fn described_while(change: Command) -> Driver {
 }
 
 #[test]
-fn an_edit_form_stages_nothing_once_its_group_has_left_the_list() {
+fn an_edit_form_stays_with_its_group_after_that_has_left_the_list() {
     let driver = described_while(Command::DeactivateGroup {
         org: ORG.parse().expect("a code"),
         group: "pop-up".into(),
     });
-    assert!(
-        driver.model.stage.edits.is_empty() && driver.screen().contains("no longer in the list"),
-        "{}",
-        driver.screen()
-    );
+    let targets =
+        Vec::from_iter(driver.model.stage.edits.iter().map(|staged| staged.target.clone()));
+    assert_eq!(targets, [Some(ObjectId::Group(id(ORG), id("pop-up")))], "{}", driver.screen());
 }
 
 #[test]
@@ -486,13 +481,13 @@ fn opening_another_groups_grants_clears_the_refresh_error() {
     let mut driver = Driver::settled();
     driver.press("4 end enter");
     driver.world.down.set(Some(CallError::NoNode("no node answered".to_owned())));
-    driver.press("@");
-    assert!(driver.screen().contains("▲ refresh failed"), "{}", driver.screen());
+    driver.press("R");
+    assert!(driver.screen().contains("may be out of date"), "{}", driver.screen());
     driver.world.down.set(None);
     driver.press("g").type_text("pop").press("enter");
     assert!(
         driver.sheet().as_deref() == Some("pop-up")
-            && !driver.screen().contains("▲ refresh failed"),
+            && !driver.screen().contains("may be out of date"),
         "{}",
         driver.screen()
     );
@@ -788,15 +783,10 @@ fn home_reports_a_suspended_zone_but_not_its_child_zones() {
 }
 
 #[test]
-fn a_range_whose_start_is_filtered_out_stages_nothing() {
+fn a_new_filter_ends_a_range() {
     let mut driver = Driver::settled();
     driver.press("4 end enter home v /").type_text("points").press("enter r");
-    assert!(
-        driver.model.stage.edits.is_empty()
-            && driver.screen().contains("the start of the range is no longer listed"),
-        "{}",
-        driver.screen()
-    );
+    assert_eq!(driver.staged_rows(), ["Points (Data)"], "{}", driver.screen());
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 use bailiwick_policy::command::{Assign, Command, Field, PutMode, UserRow, Verb};
 use bailiwick_policy::ids::{ObjectId, OrgCode, Tick};
+use bailiwick_policy::mutation::Mutation;
 use bailiwick_policy::object::{CredentialKind, Secret, UserType};
 use bailiwick_policy::place::Place;
 use bailiwick_rpc::api::decode_command;
@@ -15,7 +16,7 @@ use crate::console::screen::View;
 use crate::console::screens::{audit, denies};
 use crate::console::stage::{Phase, Risk};
 use crate::console::start::left_open;
-use crate::console::tests::driver::{Driver, GROUPS, RESOURCES, STORES, event_of};
+use crate::console::tests::driver::{Driver, GROUPS, STORES, event_of};
 use crate::console::tests::reports::apply;
 use crate::console::tests::world::{ORG, WALL_MS, bare, retailer};
 use crate::console::update::update;
@@ -352,14 +353,14 @@ pub(crate) fn require_approval(driver: &Driver) {
 fn the_apply_key_proposes_the_change_if_the_org_requires_approval() {
     let mut driver = Driver::settled();
     require_approval(&driver);
-    driver.model.flags = vec!["--dev".to_owned()];
+    driver.model.target.common.dev = true;
     driver.press("4 end enter down b p");
     let screen = driver.screen();
     assert!(screen.contains("Propose: Set "), "{screen}");
     driver.press("enter");
     let sent = driver.sent.first().map(|sent| decode_command(&sent.command));
     assert!(
-        matches!(&sent, Some(Ok(Command::Propose { command, .. })) if matches!(**command, Command::EditGroup { .. })),
+        matches!(&sent, Some(Ok(Command::Propose { command, .. })) if matches!(Mutation::from(&**command), Mutation::EditCells { .. })),
         "{sent:?}"
     );
     let screen = driver.screen();
@@ -654,7 +655,7 @@ fn slash_opens_the_palette_on_a_screen_without_a_filter() {
     let mut driver = Driver::settled();
     driver.press("8 /").type_text("north-7");
     assert_eq!(driver.model.view, View::Cluster);
-    assert!(matches!(driver.model.overlay, Some(Overlay::Palette { .. })), "{}", driver.screen());
+    assert!(matches!(driver.model.overlay, Some(Overlay::Palette(_))), "{}", driver.screen());
 }
 
 #[test]
@@ -670,11 +671,9 @@ fn the_palette_opens_the_screen_whose_name_starts_with_the_search_text() {
 fn the_cursor_stays_on_the_matching_row_when_the_filter_is_cleared() {
     let mut driver = Driver::settled();
     driver.press("4 end enter /").type_text("point").press("enter");
-    let here = |driver: &Driver| driver.model.row(RESOURCES).map(|row| row.key());
-    assert_eq!(here(&driver).as_deref(), Some("Points"), "{}", driver.screen());
     driver.press("esc");
-    assert!(driver.model.rows(RESOURCES).len() > 2);
-    assert_eq!(here(&driver).as_deref(), Some("Points"), "{}", driver.screen());
+    let screen = driver.screen();
+    assert!(screen.contains("┃▸ Points") && screen.contains("Coupon"), "{screen}");
 }
 
 #[test]
@@ -708,7 +707,7 @@ fn the_equivalent_command_of_each_screen_parses() {
         "4",
         "2",
         "4 end enter",
-        "4 end enter enter",
+        ":resources enter",
         "2 tab",
         "2 tab down",
         "2 tab down right down down",
@@ -736,7 +735,6 @@ fn the_equivalent_command_of_each_screen_parses() {
         "2 A p",
         "2 a enter p",
         "4 end = p",
-        "4 end enter down b p",
         "4 C p",
         "4 end A p",
         "7 z p",
@@ -750,7 +748,7 @@ fn the_equivalent_command_of_each_screen_parses() {
         ("6", "till:north-4 redeem"),
         (":credentials", "edge"),
         ("3", "kind:admin mia"),
-        ("4 end enter enter", "coupons"),
+        (":resources enter", "coupons"),
     ];
     let check = |driver: &Driver, way: &str| {
         if let Some(line) = words(&driver.model) {
@@ -779,7 +777,7 @@ fn the_equivalent_command_of_each_screen_parses() {
 #[test]
 fn a_copied_command_includes_the_profile_and_also_runs_in_the_console() {
     let mut driver = Driver::settled();
-    driver.model.flags = ["--profile", "shop-test"].map(str::to_owned).to_vec();
+    driver.model.target.common.profile = Some("shop-test".to_owned());
     driver.press("4 ? y esc");
     let line = driver.copied.pop().expect("a command line");
     assert!(
@@ -795,7 +793,7 @@ fn a_copied_command_includes_the_profile_and_also_runs_in_the_console() {
         driver.screen()
     );
     driver.model.enter("quay".parse().expect("a code"));
-    assert_eq!(driver.model.flags.len(), 2);
+    assert_eq!(driver.model.target.common.flags().len(), 2);
 }
 
 #[test]

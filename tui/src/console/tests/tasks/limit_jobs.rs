@@ -87,7 +87,7 @@ fn stage_limit(driver: &mut Driver, keys: &str, place: &str, amount: i32) {
 fn one_zone_gets_a_higher_or_lower_limit_as_one_change() {
     for amount in [75, 30] {
         let mut driver = signed_in("ines");
-        stage_limit(&mut driver, "5 tab f", "north", amount);
+        stage_limit(&mut driver, "5 backtab f", "north", amount);
         assert_shows(&driver, &[&format!("50 → {amount}")], &[]);
         apply(&mut driver);
 
@@ -101,7 +101,7 @@ fn one_zone_gets_a_higher_or_lower_limit_as_one_change() {
 #[test]
 fn a_store_keeps_its_lower_limit_while_that_of_its_zone_changes() {
     let mut driver = signed_in("ines");
-    stage_limit(&mut driver, "5 tab f tab", "north-212", 10);
+    stage_limit(&mut driver, "5 backtab f tab", "north-212", 10);
     apply(&mut driver);
     stage_limit(&mut driver, "f", "north", 75);
     apply(&mut driver);
@@ -115,7 +115,7 @@ fn a_store_keeps_its_lower_limit_while_that_of_its_zone_changes() {
 #[test]
 fn a_store_is_excepted_from_every_higher_limit_above_it() {
     let mut driver = signed_in("ines");
-    stage_limit(&mut driver, "5 tab f", "north", 75);
+    stage_limit(&mut driver, "5 backtab f", "north", 75);
     apply(&mut driver);
     stage_limit(&mut driver, "f tab", "north-212", 10);
     apply(&mut driver);
@@ -126,11 +126,11 @@ fn a_store_is_excepted_from_every_higher_limit_above_it() {
 #[test]
 fn limits_that_are_staged_together_or_set_meanwhile_all_apply() {
     let mut driver = signed_in("ines");
-    stage_limit(&mut driver, "5 tab f", "north", 30);
+    stage_limit(&mut driver, "5 backtab f", "north", 30);
     stage_limit(&mut driver, "f", "south", 20);
 
     let mut other = signed_in("ines");
-    stage_limit(&mut other, "5 tab f tab", "north-212", 10);
+    stage_limit(&mut other, "5 backtab f tab", "north-212", 10);
     driver.world.given(other.model.stage.edits[0].command.clone());
 
     apply_all(&mut driver);
@@ -140,7 +140,7 @@ fn limits_that_are_staged_together_or_set_meanwhile_all_apply() {
 #[test]
 fn deleting_a_local_limit_restores_the_general_one() {
     let mut driver = signed_in("ines");
-    stage_limit(&mut driver, "5 tab f", "north", 30);
+    stage_limit(&mut driver, "5 backtab f", "north", 30);
     apply(&mut driver);
 
     apply(driver.press("down d"));
@@ -154,7 +154,7 @@ fn a_rule_is_created_edited_and_deleted() {
         STAFF.map(|member| permits(driver, member, "sale/void?resource.amount=20", seller))
     };
 
-    driver.press("5 tab n").type_text("Cashiers").press("enter").type_text("sale/void");
+    driver.press("5 backtab n").type_text("Cashiers").press("enter").type_text("sale/void");
     driver.press("enter").type_text("£20").press("enter").type_text("creator != subject");
     assert_shows(driver.press("enter"), &["expected a number"], &[]);
     driver.type_text("20").press("enter enter");

@@ -1,6 +1,7 @@
 //! Whole jobs, done by keys as an operator would do them.
 
 pub(crate) mod access_jobs;
+pub(crate) mod copy_jobs;
 pub(crate) mod first_day;
 pub(crate) mod jobs;
 pub(crate) mod limit_jobs;

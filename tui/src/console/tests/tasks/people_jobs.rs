@@ -107,7 +107,8 @@ fn job_an_empty_organisation_gets_stores_people_and_a_first_rule() {
     driver.size(80, 24);
     assert_shows(&driver, &["Getting started", "Add a first rule"], &["bailiwick import"]);
 
-    driver.press("enter").type_text("POS").press("enter");
+    // This organisation decides only on refunds, so it skips the endpoints.
+    driver.press("down enter").type_text("POS").press("enter");
     apply(&mut driver);
 
     driver.seconds(2).press("enter");

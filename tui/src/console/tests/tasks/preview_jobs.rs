@@ -92,7 +92,22 @@ fn more_stores_than_fit_into_a_batch_are_allocated_with_one_confirmation() {
 
     assert_shows(&driver, &["2 of 2 changes applied"], &[]);
     assert!(driver.world.org(ORG).stores.values().all(|store| store.group == Some(id("pop-up"))));
-    assert_eq!(driver.model.last_commit, None, "an undo would take back only one batch");
+    assert_eq!(driver.press("z").model.stage.edits.len(), 2, "each batch is undone");
+}
+
+#[test]
+fn one_key_undoes_all_changes_that_were_applied_together() {
+    let mut driver = three_allocations();
+    let groups = |driver: &Driver| {
+        Vec::from_iter(driver.world.org(ORG).stores.values().map(|store| store.group.clone()))
+    };
+    let before = groups(&driver);
+    apply_all(&mut driver);
+    assert_ne!(groups(&driver), before);
+
+    assert_eq!(driver.press("z").model.stage.edits.len(), 3, "{}", driver.screen());
+    apply_all(&mut driver);
+    assert_eq!(groups(&driver), before);
 }
 
 #[test]

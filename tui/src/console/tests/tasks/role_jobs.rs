@@ -158,7 +158,7 @@ fn a_manager_requests_sunday_hours() {
 #[test]
 fn an_owner_raises_one_zones_discount_for_a_sale_week() {
     let mut owner = signed_in("ines");
-    fill(fill(owner.press("5 tab /"), &["discount"]).press("f"), &["north"]);
+    fill(fill(owner.press("5 backtab /"), &["discount"]).press("f"), &["north"]);
     owner.type_text("25").press("tab").type_text("9d").press("tab").type_text("2d").press("enter");
     apply(&mut owner);
 
@@ -171,7 +171,7 @@ fn an_owner_raises_one_zones_discount_for_a_sale_week() {
 #[test]
 fn removing_a_lower_limit_restores_the_general_one() {
     let mut owner = signed_in("ines");
-    fill(fill(owner.press("5 tab /"), &["refund"]).press("f"), &["north", "40"]);
+    fill(fill(owner.press("5 backtab /"), &["refund"]).press("f"), &["north", "40"]);
     apply(&mut owner);
     assert!(!may_refund(&owner, "noel", "north-4", 50));
 

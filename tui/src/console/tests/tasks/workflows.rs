@@ -13,7 +13,7 @@ use crate::console::screen::View;
 use crate::console::screens::home;
 use crate::console::screens::stores::marks_hidden;
 use crate::console::stage::Phase;
-use crate::console::tests::driver::{Driver, ENDPOINTS, GROUPS, RESOURCES, STORES, event_of, now};
+use crate::console::tests::driver::{Driver, GROUPS, STORES, event_of, now};
 use crate::console::tests::reports::apply;
 use crate::console::tests::world::{ORG, retailer};
 use crate::console::update::update;
@@ -44,7 +44,7 @@ fn a_group_is_found_by_name_its_matrix_edited_previewed_and_committed() {
         (View::Grants, Some("self-checkout".to_owned()))
     );
     driver.press("/").type_text("points").press("enter b");
-    assert!(driver.screen().contains("±Read+Write"), "{}", driver.screen());
+    assert!(driver.screen().contains("±RW"), "{}", driver.screen());
     driver.press("p");
     assert!(driver.screen().contains("gain Read+Write on Points (Data)"), "{}", driver.screen());
     // Nobody loses anything, so there is no confirmation.
@@ -99,7 +99,7 @@ fn the_submitted_command_reads_and_digest_match_the_preview() {
 fn an_edit_after_the_preview_is_previewed_again_before_it_can_be_sent() {
     let mut driver = Driver::settled();
     driver.press("4 end enter down b p");
-    driver.press("- down w");
+    driver.press("- end r");
     assert!(matches!(driver.model.stage.edits.first().map(|s| &s.phase), Some(Phase::Staged)));
     driver.type_ahead("p enter");
     assert!(matches!(driver.model.overlay, Some(Overlay::Confirm(_))));
@@ -409,31 +409,18 @@ fn a_range_marks_both_ends_and_what_lies_between() {
 }
 
 #[test]
-fn one_key_sets_every_cell_of_a_selected_column_or_range() {
+fn one_key_sets_every_cell_of_a_selected_column_or_row() {
     let mut driver = Driver::settled();
+    driver.size(80, 15);
     driver.press("4 end enter | w");
-    let staged = |driver: &Driver| {
-        let cells = driver.model.stage.edits.first().and_then(|staged| staged.cells.as_ref());
-        cells.map_or(0, |cells| cells.cells.len())
-    };
-    let whole = driver.model.rows(RESOURCES).len();
-    assert_eq!(staged(&driver), whole - 1, "one holds just that already: it is no change");
-    driver.press("| u u");
-    driver.press("| u esc home v down down right r");
-    assert!(staged(&driver) >= 5, "{:?}", driver.model.stage.edits);
-}
+    assert_eq!(driver.staged_rows().len(), 8, "one of nine has it already: {}", driver.screen());
+    driver.press("| u");
+    assert!(driver.model.stage.edits.is_empty());
 
-#[test]
-fn a_row_or_column_selection_follows_the_cursor() {
-    let edited = |keys: &str| -> Vec<(String, u8)> {
-        let mut driver = Driver::settled();
-        driver.press("4 end enter").press(keys);
-        let cells = driver.model.stage.edits.first().and_then(|staged| staged.cells.as_ref());
-        cells.into_iter().flat_map(|cells| cells.cells.keys().cloned()).collect()
-    };
-    let columns: Vec<u8> = edited("| right w").into_iter().map(|(_, column)| column).collect();
-    assert_eq!(columns, [1; 8], "Config alone");
-    assert_eq!(edited("V down down r"), [("OTP".to_owned(), 0), ("OTP".to_owned(), 1)]);
+    driver.press("right | r");
+    assert!(driver.staged_rows().iter().all(|row| row.ends_with("(Config)")));
+    driver.press("U 5 V w");
+    assert_eq!(driver.staged_rows(), ["Coupon (Data)"; 3], "built-in groups are skipped");
 }
 
 #[test]
@@ -465,7 +452,7 @@ fn a_failover_is_shown_and_preserves_form_input_and_staged_changes() {
     assert!(driver.screen().contains("Night shift tills"), "{}", driver.screen());
     assert_eq!(driver.model.stage.edits.len(), 1);
     driver.press("enter enter");
-    assert_eq!(driver.model.stage.edits.len(), 2);
+    assert_eq!(driver.model.matrices.draft.columns.len(), 2);
 }
 
 #[test]
@@ -518,17 +505,21 @@ fn other_users_changes_appear_unless_the_console_is_frozen() {
 fn resources_are_filtered_by_endpoint_and_open_on_the_matching_one() {
     let mut driver = Driver::settled();
     driver.press("4 end enter /").type_text("redeem").press("enter");
-    let found: Vec<String> = driver.model.rows(RESOURCES).iter().map(|row| row.key()).collect();
-    assert_eq!(found, ["Coupon", "Points"]);
-    driver.press("enter");
-    assert_eq!((driver.model.view, driver.model.rows(ENDPOINTS).len()), (View::Endpoints, 1));
+    let screen = driver.screen();
+    assert!(
+        screen.contains("row 1 of 4") && screen.contains("POST /v2/points/{id}/redeem"),
+        "{screen}"
+    );
+
+    driver.press("end W");
+    assert!(driver.screen().contains("/v2/points/{id}/redeem"), "{}", driver.screen());
 }
 
 #[test]
 fn ag_10_a_resource_missing_from_the_catalogue_is_shown_as_having_no_effect() {
     let mut driver = Driver::settled();
     driver.press("4 /").type_text("pos").press("enter enter");
-    assert!(driver.screen().contains("no effect (not in the catalogue)"), "{}", driver.screen());
+    assert!(driver.screen().contains("no effect"), "{}", driver.screen());
 }
 
 #[test]
@@ -672,6 +663,23 @@ fn a_long_list_keeps_only_a_window_of_rows_loaded() {
         driver.press("pgdn");
     }
     assert_eq!(driver.model.row(STORES).map(|row| row.key()), here);
+}
+
+#[test]
+fn a_long_list_pages_through_numbers_by_their_values() {
+    let mut driver = Driver::over(with_stores(900));
+    let loaded = |driver: &Driver| {
+        let keys = Vec::from_iter(driver.model.rows(STORES).iter().map(|row| row.key()));
+        assert!(keys.is_sorted_by_key(|key| bailiwick_policy::name::sort_key(key)), "{keys:?}");
+        keys
+    };
+
+    driver.press("2 end");
+    let last_page = loaded(&driver);
+    assert!(!last_page.is_sorted(), "byte order differs: {last_page:?}");
+    driver.press("pgup pgup pgup pgup");
+    let both_pages = loaded(&driver);
+    assert!(both_pages.len() > last_page.len() && both_pages.ends_with(&last_page));
 }
 
 #[test]

@@ -17,6 +17,8 @@ pub struct FormField {
     pub hint: &'static str,
     pub kind: Kind,
     pub argument: Argument,
+    /// The flag that the command line has instead if the field is empty.
+    pub flag_if_empty: Option<&'static str>,
     /// Whether the field takes several values, separated by commas.
     pub is_list: bool,
     /// Whether an edit of the field replaces a whole list of the record.
@@ -98,6 +100,7 @@ impl FormField {
             hint,
             kind,
             argument: Argument::Positional,
+            flag_if_empty: None,
             is_list: false,
             is_replacing: false,
             is_extra: false,
@@ -128,6 +131,10 @@ impl FormField {
 
     pub const fn flag(self, flag: &'static str) -> Self {
         Self { argument: Argument::Flag(flag), ..self }
+    }
+
+    pub const fn or_else(self, flag: &'static str) -> Self {
+        Self { flag_if_empty: Some(flag), ..self }
     }
 
     pub const fn switch(self, flag: &'static str) -> Self {

@@ -3,7 +3,7 @@
 //! A node only finds words that a record contains. The start of each list is therefore loaded too,
 //! and searched here for abbreviations.
 
-use bailiwick_policy::name::fold;
+use bailiwick_policy::name::{search_form, sort_key};
 use bailiwick_policy::report::list::{Item, List};
 
 use super::Form;
@@ -14,7 +14,6 @@ use crate::console::effect::{Read, Response};
 use crate::console::model::Model;
 use crate::console::query::{Fresh, Query, QueryKey};
 use crate::console::screens::{limits, records};
-use crate::console::widgets::table::natural;
 
 const ACTIONS: QueryKey = QueryKey::Suggest(0);
 /// The number of suggestions that are shown.
@@ -191,7 +190,7 @@ fn best_matches(form: &Form, candidates: Vec<Suggestion>, is_ordered: bool) -> V
 
     if !is_ordered {
         ranked.sort_by_cached_key(|(_, candidate)| {
-            (candidate.key().len(), natural(&candidate.value))
+            (candidate.key().len(), sort_key(&candidate.value))
         });
     }
     ranked.sort_by_key(|(rank, _)| *rank);
@@ -201,9 +200,9 @@ fn best_matches(form: &Form, candidates: Vec<Suggestion>, is_ordered: bool) -> V
 /// How well a record matches a typed text, the best first: the same ID, a prefix, all typed words,
 /// or the typed letters in their order. `None` if it doesn't match.
 pub fn rank(typed: &str, value: &str, name: &str) -> Option<u8> {
-    let typed = fold(typed);
-    let value = fold(value);
-    let name = fold(name);
+    let typed = search_form(typed);
+    let value = search_form(value);
+    let name = search_form(name);
     let key = value.split_once(':').map_or(&*value, |(_, key)| key);
     let texts = [&*value, key, &*name];
 

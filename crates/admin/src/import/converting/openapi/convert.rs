@@ -5,6 +5,7 @@ use std::collections::{BTreeSet, HashMap};
 use bailiwick_policy::access::Level;
 use bailiwick_policy::command::{EndpointRow, Field};
 use bailiwick_policy::ids::ResourceId;
+use bailiwick_policy::model::method::declared;
 use bailiwick_policy::name::{Name, abbreviate};
 use bailiwick_policy::path;
 
@@ -240,7 +241,7 @@ impl<'a> Converter<'a> {
             }
         }
 
-        let mut row = EndpointRow::new(method, template.shown.as_str());
+        let mut row = EndpointRow::new(declared(method), template.shown.as_str());
         row.resource = self.resource(&operation, item.path, &mut remarks)?;
         row.name = name(&operation, &mut remarks);
         row.level = self.level(method, item.path, &mut remarks);

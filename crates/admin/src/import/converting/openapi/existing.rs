@@ -10,6 +10,7 @@ use std::sync::Arc;
 use bailiwick_policy::access::Level;
 use bailiwick_policy::command::{EndpointRow, Field};
 use bailiwick_policy::ids::{OrgCode, ResourceId};
+use bailiwick_policy::model::method;
 use bailiwick_policy::object::Endpoint;
 use bailiwick_policy::path;
 use bailiwick_policy::report::list::{Item, List};
@@ -111,7 +112,11 @@ fn foreign_resources<'a>(
 }
 
 fn id_of(row: &EndpointRow) -> Option<String> {
-    Some(format!("{} {}", row.method, path::template(&row.path).ok()?.canonical))
+    Some(format!(
+        "{} {}",
+        method::normalize(&row.method),
+        path::template(&row.path).ok()?.canonical
+    ))
 }
 
 fn describe_sharing(resource: &ResourceId, syntax: OptionSyntax) -> String {

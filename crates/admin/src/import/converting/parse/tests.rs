@@ -34,7 +34,7 @@ fn ag_40_four_of_the_examples_five_errors_need_no_state() {
     let parsed = stores(
         text,
         &[
-            "4: code: invalid store code `Pop 3`: must start with a lower-case letter or a digit",
+            "4: code: invalid store code `Pop 3`: must contain only letters, digits, `.`, `_` and `-`",
             "8: code: duplicate `pop-2`: line 3 has a different name, external_ids, \
              latitude, longitude",
             "9: concept: the row has only 4 of 10 columns",
@@ -75,11 +75,11 @@ fn ag_40_the_demo_files_are_valid() {
 #[test]
 fn every_error_of_a_row_is_reported() {
     stores(
-        "code,name,latitude,longitude,zone\nNorth,,95,x,a b\n",
+        "code,name,latitude,longitude,zone\n-n,,95,x,!\n",
         &[
-            "2: code: invalid store code `North`: must start with a lower-case letter or a digit",
+            "2: code: invalid store code `-n`: must start with a letter or a digit",
             "2: name: a value is required",
-            "2: zone: invalid zone code `a b`: must contain only letters, digits, `.`, `_` and `-`",
+            "2: zone: invalid zone code `!`: must start with a letter or a digit",
             "2: latitude: invalid latitude `95`: expected decimal degrees between -90 and 90",
             "2: longitude: invalid longitude `x`: expected decimal degrees between -180 and \
              180",

@@ -8,7 +8,7 @@ use bailiwick_policy::command::Field;
 use bailiwick_policy::limits::NAME_CHARS_MAX;
 use bailiwick_policy::name::{Name, abbreviate, check_text};
 
-use crate::import::converting::names;
+use crate::import::converting::{names, places};
 use crate::import::error::{RowError, RowErrorCode};
 use crate::import::reading::table::{Record, Table};
 use crate::import::recognising::layout::Layout;
@@ -100,6 +100,17 @@ impl<'a> Cells<'a> {
 
     pub(super) fn field<T: FromStr<Err: Display>>(&mut self, column: &str) -> Option<Field<T>> {
         self.parse_optional(column, |text| text.parse().map_err(|error: T::Err| error.to_string()))
+    }
+
+    /// Parses the code or the name of a zone or a concept. Until [`places::resolve`] has run, a name
+    /// stands in the row as the code that it would give.
+    pub(super) fn place<T: FromStr<Err: Display>>(&mut self, column: &str) -> Option<Field<T>> {
+        self.parse_optional(column, |text| {
+            text.parse().or_else(|error: T::Err| {
+                let name = names::parse(text)?;
+                places::code_for(name.as_str()).parse().map_err(|_| error.to_string())
+            })
+        })
     }
 
     pub(super) fn option<T: FromStr<Err: Display>>(&mut self, column: &str) -> Option<Option<T>> {

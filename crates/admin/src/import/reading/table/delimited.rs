@@ -16,7 +16,7 @@ use crate::import::recognising::search::{Candidate, HeaderSearch};
 use crate::import::recognising::wrong_file;
 
 /// The delimiters to try if neither the caller nor the file specifies one.
-const DELIMITERS: [u8; 4] = *b",;\t|";
+pub(super) const DELIMITERS: [u8; 4] = *b",;\t|";
 
 /// Reads a file. If that fails and the file is recognisably not CSV, the error says so instead.
 pub(super) fn read(
@@ -95,7 +95,7 @@ fn find_damage(
 }
 
 /// Refuses a huge line before anything parses it.
-fn check_line_lengths(text: &str) -> Result<(), RowError> {
+pub(super) fn check_line_lengths(text: &str) -> Result<(), RowError> {
     let mut offset = 0;
     for lines in text.split('\n') {
         if lines.len() <= ROW_BYTES_MAX {
@@ -130,13 +130,7 @@ fn scan_rows(
 
     for_each_row(text, delimiter, first_line, |line, row| {
         rows += usize::from(line > header_line && !row.as_slice().trim().is_empty());
-        if row.as_slice().len() > ROW_BYTES_MAX {
-            exceeded = Some(limits::row_too_large(line, row.as_slice().len()));
-        } else if row.len() > COLUMNS_MAX {
-            exceeded = Some(limits::too_many_columns(line, row.len()));
-        } else if rows > rows_max {
-            exceeded = Some(limits::too_many_rows(line, rows_max));
-        }
+        exceeded = check_row(line, row, rows, rows_max).err();
 
         for (index, cell) in row.iter().enumerate() {
             if let Some(is_rounded) = cell::is_rounded(cell.trim()) {
@@ -153,8 +147,26 @@ fn scan_rows(
     Ok(exact.map(|(index, _)| index).collect())
 }
 
+/// Checks the size of a row, and its number among the rows below the header.
+pub(super) fn check_row(
+    line: u64,
+    row: &StringRecord,
+    number: usize,
+    rows_max: usize,
+) -> Result<(), RowError> {
+    if row.as_slice().len() > ROW_BYTES_MAX {
+        Err(limits::row_too_large(line, row.as_slice().len()))
+    } else if row.len() > COLUMNS_MAX {
+        Err(limits::too_many_columns(line, row.len()))
+    } else if number > rows_max {
+        Err(limits::too_many_rows(line, rows_max))
+    } else {
+        Ok(())
+    }
+}
+
 /// Calls `each` with the line and the cells of each non-blank row, until it returns false.
-fn for_each_row(
+pub(super) fn for_each_row(
     text: &str,
     delimiter: u8,
     first_line: u64,

@@ -24,7 +24,7 @@ const KEY_COLUMNS: [&str; 7] = ["code", "store", "zone", "concept", "parent", "i
 const SHEETS_LISTED: usize = 20;
 
 /// The memory that each cell of a record takes besides its text.
-const FIELD_BYTES: usize = 16;
+pub(super) const FIELD_BYTES: usize = 16;
 
 /// Where a table is in its workbook.
 #[derive(Clone, Debug)]
@@ -41,7 +41,7 @@ impl Origin {
             let column = self.columns.iter().find(|(name, _)| *name == error.column);
             let cell = column.map(|(_, index)| format!(", cell {}", cell_name(error.line, *index)));
             let sheet = abbreviate(&self.sheet);
-            error.message.push_str(&format!(" (sheet `{sheet}`{})", cell.unwrap_or_default()));
+            error.locate(&format!("sheet `{sheet}`{}", cell.unwrap_or_default()));
         }
     }
 }
@@ -51,14 +51,8 @@ pub(super) fn read(
     columns: &'static [Column],
     layout: &Layout,
 ) -> Result<Table, Vec<RowError>> {
-    let wanted = layout.sheet.as_deref().map(fold);
-    let is_wanted = |name: &str, is_hidden: bool| match &wanted {
-        Some(wanted) => fold(name) == *wanted,
-        None => !is_hidden,
-    };
     let mut budget = Budget::new(layout.limits.unpacked_bytes);
-    let sheets = workbook::read(bytes, &is_wanted, &mut budget)
-        .map_err(|error| vec![unreadable(bytes, &error)])?;
+    let sheets = open(bytes, layout, &mut budget).map_err(|error| vec![error])?;
 
     let (sheet, candidate) = choose(&sheets, columns, layout).map_err(|error| vec![error])?;
     let mut origin = Origin { sheet: sheet.name.clone(), columns: Vec::new() };
@@ -82,6 +76,30 @@ pub(super) fn read(
     Ok(Table { origin: Some(origin), ..table })
 }
 
+/// Returns all sheets, with the cells of the one that the caller names, or else of the visible ones.
+pub(super) fn open(
+    bytes: &[u8],
+    layout: &Layout,
+    budget: &mut Budget,
+) -> Result<Vec<Sheet>, RowError> {
+    let wanted = layout.sheet.as_deref().map(fold);
+    let is_wanted = |name: &str, is_hidden: bool| match &wanted {
+        Some(wanted) => fold(name) == *wanted,
+        None => !is_hidden,
+    };
+    workbook::read(bytes, &is_wanted, budget).map_err(|error| unreadable(bytes, &error))
+}
+
+/// The texts of a line, up to its last value.
+pub(super) fn record(sheet: &Sheet, line: u64) -> StringRecord {
+    let mut row = StringRecord::new();
+    for (index, cell) in sheet.row(line) {
+        (row.len()..index).for_each(|_| row.push_field(""));
+        row.push_field(&cell.text);
+    }
+    row
+}
+
 /// The error for a file that cannot be read as a workbook. Names its real format, if that is known.
 fn unreadable(bytes: &[u8], error: &WorkbookError) -> RowError {
     let is_other_archive = matches!(error, WorkbookError::OtherArchive);
@@ -101,7 +119,7 @@ fn suggest_other_sheets(errors: &mut [RowError], sheets: &[Sheet], layout: &Layo
     }
 }
 
-fn file_error(error: &WorkbookError) -> RowError {
+pub(super) fn file_error(error: &WorkbookError) -> RowError {
     let code = match error {
         WorkbookError::TooLarge(_) | WorkbookError::TooManySheets => RowErrorCode::TooLarge,
         WorkbookError::Encrypted
@@ -148,7 +166,7 @@ fn is_usable(sheet: &Sheet, candidate: &Candidate) -> bool {
     candidate.header.errors.is_empty() && sheet.last_line() > candidate.header.line
 }
 
-fn explain_no_header(sheets: &[Sheet], layout: &Layout) -> String {
+pub(super) fn explain_no_header(sheets: &[Sheet], layout: &Layout) -> String {
     let all = list(sheets);
     match layout.sheet.as_deref() {
         Some(name) if sheets.iter().any(|sheet| fold(&sheet.name) == fold(name)) => {
@@ -164,7 +182,7 @@ fn explain_no_header(sheets: &[Sheet], layout: &Layout) -> String {
     }
 }
 
-fn sheet_error(message: String) -> RowError {
+pub(super) fn sheet_error(message: String) -> RowError {
     RowError::new(1, "sheet", RowErrorCode::InvalidSheet, message)
 }
 
@@ -185,12 +203,7 @@ fn find_header(sheet: &Sheet, columns: &'static [Column], layout: &Layout) -> Op
     let has_text =
         |line: &u64| sheet.row(*line).any(|(_, cell)| cell.text.contains(char::is_alphanumeric));
     for line in sheet.lines().filter(has_text) {
-        let mut row = StringRecord::new();
-        for (index, cell) in sheet.row(line) {
-            (row.len()..index).for_each(|_| row.push_field(""));
-            row.push_field(&cell.text);
-        }
-        if !search.consider(line, &row) {
+        if !search.consider(line, &record(sheet, line)) {
             break;
         }
     }
@@ -264,7 +277,10 @@ fn read_sheet(
 
 /// Returns a note on what became of the hidden rows. Fails unless the caller has chosen that: a
 /// filter may hide leavers, or only the rows that someone was not looking at.
-fn check_hidden_rows(lines: &[u64], layout: &Layout) -> Result<Option<String>, RowError> {
+pub(super) fn check_hidden_rows(
+    lines: &[u64],
+    layout: &Layout,
+) -> Result<Option<String>, RowError> {
     let Some(&first) = lines.first() else { return Ok(None) };
     let rows = counted(lines.len() as u64, "hidden row");
     let option = |choice: HiddenRows| layout.syntax.option("hidden-rows", choice.name());

@@ -101,9 +101,12 @@ fn read_rows(
             "table:table-cell" | "table:covered-table-cell" => {
                 let repeats = count(&tag, "table:number-columns-repeated") as usize;
                 let columns = column..column.saturating_add(repeats);
-                let spanned = u64::from(count(&tag, "table:number-rows-spanned"));
-                if spanned > 1 {
-                    sheet.merge(column, lines.start, lines.start + spanned - 1, budget)?;
+                let below = count(&tag, "table:number-rows-spanned").saturating_sub(1);
+                let right = count(&tag, "table:number-columns-spanned").saturating_sub(1);
+                if below > 0 || right > 0 {
+                    let last_column = column.saturating_add(right as usize);
+                    let last = (lines.start + u64::from(below), last_column);
+                    sheet.merge((lines.start, column), last, budget)?;
                 }
                 column = columns.end;
 

@@ -43,6 +43,20 @@ fn one_sheet(rows: &[&[&str]]) -> Vec<u8> {
     xlsx(&[("Open", "visible", &xlsx_rows(rows))])
 }
 
+#[test]
+fn errors_in_different_cells_can_have_one_cause() {
+    let file = one_sheet(&[&COLUMNS, &["a", "????", "x"], &["b", "????", "x"], &["c", "C", "??"]]);
+    let Err(crate::import::ImportError::InvalidRows(errors)) =
+        read_table(&file, ImportKind::Stores.columns(), "stores", &Layout::default())
+    else {
+        panic!("the cells are damaged")
+    };
+
+    let causes = crate::import::causes::of(&errors);
+    assert_eq!(Vec::from_iter(causes.iter().map(|it| &it.lines[..])), [&[2, 3][..], &[4]]);
+    assert!(errors[1].message.ends_with("(sheet `Open`, cell B3)"), "{errors:?}");
+}
+
 /// The stores `a` and `b` in each format, with the row of `b` and an empty one hidden.
 fn with_hidden_row() -> [Vec<u8>; 3] {
     let cells = [["code", "name"], ["a", "A"], ["b", "B"]];

@@ -58,8 +58,7 @@ fn read_cells(
 
     formats.hidden_lines(index).iter().for_each(|line| sheet.hide(*line));
     for region in workbook.merge_cells_by_sheet_name(&sheet.name).map_err(damaged)? {
-        let (first_line, column) = position(region.start);
-        sheet.merge(column, first_line, position(region.end).0, budget)?;
+        sheet.merge(position(region.start), position(region.end), budget)?;
     }
     Ok(())
 }

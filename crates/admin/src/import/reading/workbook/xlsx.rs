@@ -35,8 +35,7 @@ pub(super) fn read(
         }
         hide_rows(archive, sheet)?;
         for region in workbook.merge_cells_by_sheet_name(&sheet.name).map_err(damaged)? {
-            let (first_line, column) = position(region.start);
-            sheet.merge(column, first_line, position(region.end).0, budget)?;
+            sheet.merge(position(region.start), position(region.end), budget)?;
         }
     }
     Ok(sheets)

@@ -67,6 +67,8 @@ async fn an_evaluation_is_answered_only_for_the_keys_place() {
     for (user, action, place, reason) in [
         ("kit", "refund/issue", Some("store:s1"), "permit_scope"),
         ("lou", "refund/issue", Some("till:s1/t1"), "permit_scope"),
+        ("lou", "refund/issue", Some("till:S1/t1"), "permit_scope"),
+        ("lou", "refund/void", Some("store:S2"), "out_of_scope"),
         ("lou", "order/list", None, "permit_scope"),
         ("sam", "refund/issue", Some("store:s2"), "subject_unknown"),
         ("sam", "order/list", None, "subject_unknown"),
@@ -81,6 +83,24 @@ async fn an_evaluation_is_answered_only_for_the_keys_place() {
         assert_eq!(reply.json()["context"]["reason"], reason, "{body}");
         let hidden = ["s2", "north", "35"];
         assert!(hidden.iter().all(|it| !reply.text.contains(it)), "{body}: {}", reply.text);
+    }
+}
+
+#[tokio::test]
+async fn ag_38_a_store_code_in_capitals_names_the_same_till() {
+    let (node, key) = shops().await;
+
+    for (till, reason) in [("S1/t1", "permit_open"), ("S2/t1", "till_unknown")] {
+        let body = evaluation("", "GET", "endpoint", "/health");
+        let body = super::with(&body, "subject", json!({"type": "till", "id": till}));
+        let reply = node.post(&key, "evaluation", &[], &body).await;
+        assert_eq!(reply.json()["context"]["reason"], reason, "AuthZEN, {till}");
+
+        let checks = vec![(format!("till:{till}"), "GET".to_owned(), "/health".to_owned())];
+        let batch = CheckManyRequest { checks, ..CheckManyRequest::default() };
+        let deadline = Instant::now() + Duration::from_secs(60);
+        let reply = node.fixture.pdp.check_many(&key.identity, batch, deadline).await.unwrap();
+        assert_eq!(reply.answers[0].1, reason, "RPC, {till}");
     }
 }
 

@@ -1,4 +1,4 @@
-//! The permission matrices, in windows of JSON or whole as CSV.
+//! The permission matrices, in windows of JSON or whole as CSV or a workbook.
 
 use axum::response::Response;
 use bailiwick_admin::results::matrix::{Matrix, MatrixReader};
@@ -10,10 +10,11 @@ use bailiwick_rpc::api::{GroupUsageRequest, MatrixRequest};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 
-use crate::api::rest::routes::formats::{self, CSV, TableOutput};
+use crate::api::rest::routes::formats::{self, CSV, XLSX};
 use crate::api::rest::table::Output;
 use crate::api::rest::types::Where;
 use crate::api::rest::{Api, Call, Consistency, Org, Path, Problem, Query, Reply, Valid};
+use crate::service::MatrixFormat;
 
 /// The rows or columns of a window whose request sets no limit.
 const DEFAULT_SPAN: usize = 100;
@@ -27,6 +28,44 @@ pub fn register(api: &mut Api) {
     );
     Reply::<MatrixWindow>::describe(&mut operation);
     formats::produces(&mut operation, CSV, "With `format=csv`, the whole matrix.");
+    formats::produces(&mut operation, XLSX, "With `format=xlsx`, the whole matrix as a workbook.");
+}
+
+#[derive(Clone, Copy, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+#[schemars(rename = "MatrixFormat")]
+enum Format {
+    Json,
+    Csv,
+    Xlsx,
+}
+
+#[derive(Deserialize, JsonSchema)]
+struct MatrixOutput {
+    /// The default is `json`. A workbook of access groups has the sheets Data and Config.
+    format: Option<Format>,
+    /// With `format=csv`, the column delimiter, such as `;` or `tab`. The default is a comma.
+    delimiter: Option<String>,
+    /// With `format=csv`, adds a last record with the revision, so that an import keeps later
+    /// changes. A workbook always has that record.
+    #[serde(default)]
+    origin: bool,
+}
+
+impl MatrixOutput {
+    /// The format of the file, or `None` for JSON.
+    fn file_format(self) -> Result<Option<MatrixFormat>, Problem> {
+        let records_origin = self.origin;
+        match (self.format, formats::delimiter(self.delimiter)?) {
+            (Some(Format::Csv), delimiter) => {
+                Ok(Some(MatrixFormat::Csv { delimiter: delimiter.unwrap_or(b','), records_origin }))
+            }
+            (_, Some(_)) => Err(Problem::invalid("delimiter", "requires `format=csv`")),
+            (Some(Format::Xlsx), None) => Ok(Some(MatrixFormat::Workbook)),
+            _ if records_origin => Err(Problem::invalid("origin", "requires `format=csv`")),
+            (Some(Format::Json) | None, None) => Ok(None),
+        }
+    }
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -100,7 +139,7 @@ async fn get(
     Org(org): Org,
     Path(path): Path<MatrixPath>,
     Query(selection): Query<Selection>,
-    Query(output): Query<TableOutput>,
+    Query(output): Query<MatrixOutput>,
     Consistency(at): Consistency,
 ) -> Result<Response, Problem> {
     let query = MatrixQuery {
@@ -129,11 +168,12 @@ async fn get(
     };
     let request = MatrixRequest { org: Some(org), query: query.clone(), at, compare_with };
 
-    if let Some(delimiter) = output.csv_delimiter()? {
+    if let Some(format) = output.file_format()? {
         let window = ["row_offset", "row_limit", "column_offset", "column_limit"];
         formats::refuse_with_csv(&call, &window)?;
-        let file = call.service().matrix_csv(call.caller(), request, usage, delimiter).await?;
-        return Ok(formats::download(&call, CSV, file));
+        let file = call.service().export_matrix(call.caller(), request, usage, format).await?;
+        let media_type = if format == MatrixFormat::Workbook { XLSX } else { CSV };
+        return Ok(formats::download(&call, media_type, file));
     }
 
     let reply = call.service().read(call.caller(), request).await?;

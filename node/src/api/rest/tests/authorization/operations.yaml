@@ -1093,6 +1093,12 @@ importCsv:
   url: imports/csv/stores
   body: "code,name\ns1,New\n"
   change: {put_stores: {org: acme, mode: import, rows: [{code: s1, name: New}]}}
+importMatrix:
+  url: imports/matrix?kind=access-groups
+  body: "Resource,Kiosk\nCustomer,RW\n"
+  calls: [[matrix, {org: acme, query: {kind: groups_data}}]]
+  change:
+    edit_cells: {columns: [{column: {group: kiosk}, cells: [{row: {resource: [Customer, data]}, value: 3}]}]}
 importOpenApi:
   url: imports/openapi?share_resources=true
   body: {openapi: 3.1.0, paths: {/new: {get: {tags: [Customer]}}}}

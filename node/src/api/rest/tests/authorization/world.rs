@@ -10,6 +10,7 @@ use bailiwick_policy::command::Command;
 use bailiwick_policy::decide::request::{Request, Subject};
 use bailiwick_policy::group_sets::AssignGroupSets;
 use bailiwick_policy::ids::{RequestId, Revision, RuleId, UserId};
+use bailiwick_policy::matrix_cells::EditCells;
 use bailiwick_policy::model::access_rule::RuleCommand;
 use bailiwick_policy::model::hours::HoursCommand;
 use bailiwick_policy::model::memberships::{EditMayAssign, PlaceMembers};
@@ -163,6 +164,7 @@ enum Wrapped {
     PlaceMembers(PlaceMembers),
     MayAssign(EditMayAssign),
     EndTrial(EndTrial),
+    EditCells(EditCells),
 }
 
 /// Decodes a `Command` or a [`Wrapped`].
@@ -191,6 +193,7 @@ pub fn command(change: &Value) -> Command {
         Wrapped::Hours(place, request) => Mutation::Hours { org, place, request }.into_command(),
         Wrapped::PlaceMembers(request) => Mutation::PlaceMembers { org, request }.into_command(),
         Wrapped::EndTrial(request) => request.into_command(&org),
+        Wrapped::EditCells(request) => request.into_command(&org),
         Wrapped::MayAssign(request) => Mutation::MayAssign { org, request }.into_command(),
     }
 }
