@@ -147,7 +147,7 @@ pub fn plan_with_warnings(
 ) -> Result<(Vec<Command>, Vec<String>), PolicyFileError> {
     let ApplyOptions { prune, force, from_other_org } = options;
     let org = find_org(state, code)?;
-    if source.file.selection.is_some() {
+    if source.is_selection() {
         return plan_selection(source, state, org, options);
     }
 

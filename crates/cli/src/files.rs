@@ -316,6 +316,9 @@ async fn plan_text(
     if file.lists_limits() {
         state.tick = context.now().await?;
     }
+    if file.is_selection() {
+        copy::add_retired_ids(context, &mut state, &org, revision).await?;
+    }
     let (commands, own_warnings) =
         policy_file::plan_with_warnings(file, &state, &org, options).map_err(convert)?;
     let text = PolicyText { path: path.to_owned(), bytes };

@@ -23,7 +23,7 @@ use crate::files::{self, export, import};
 use crate::grammar::retry_key::retry_key;
 use crate::output::out::Out;
 use crate::reports::{audit, denies, watch};
-use crate::write::action::{Action, Change, Download, Follow, Plan};
+use crate::write::action::{Action, Change, Download, Follow, Imported, Plan};
 use crate::write::{self, WriteOptions, confirm, erase, requesting, secret};
 
 /// Runs, previews, proposes or schedules a subcommand, as its flags say.
@@ -79,7 +79,11 @@ pub(crate) async fn subcommand(
         }
         Action::Import(args) => {
             let (result, _) = import::import(context, args, false, out).await?;
-            out.report(&result)
+            let exit = out.report(&result)?;
+            if result.has_sent_batches() && !out.json {
+                note_deferred_batches(context, args, out)?;
+            }
+            Ok(exit)
         }
         Action::Membership(change, sure) => {
             let outcome = members::change(context, change.await?, sure, out).await?;
@@ -174,18 +178,31 @@ async fn propose(
         return preview(&context, command, out).await;
     }
     context.writable()?;
-    let exit = subcommand(&context, command, out).await?;
-    if matches!(command, Subcommand::Import(_)) && exit == Exit::Done && !out.json {
-        let batches = if command.as_import().is_some_and(|import| import.users.sync) {
+    subcommand(&context, command, out).await
+}
+
+/// Says where the batches of a proposed or scheduled import have gone.
+fn note_deferred_batches(
+    context: &Context<'_>,
+    what: Imported<'_>,
+    out: &mut Out<'_>,
+) -> Result<(), CliError> {
+    let batches = match what {
+        Imported::Rows(args) if args.users.sync => {
             "suspensions take effect at once, and each other batch"
-        } else {
-            "each batch"
-        };
+        }
+        Imported::Rows(_) | Imported::Matrix(_) => "each batch",
+    };
+
+    if context.proposing.is_some() {
         out.note(&format!(
             "{batches} is a proposal awaiting approval: see `bailiwick proposal list`"
-        ))?;
+        ))
+    } else if context.scheduling.is_some() {
+        out.note("each batch is a schedule: run `bailiwick schedule list` to list them")
+    } else {
+        Ok(())
     }
-    Ok(exit)
 }
 
 fn proposing(mode: &Mode) -> Option<Proposing> {

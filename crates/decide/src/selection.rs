@@ -173,10 +173,7 @@ impl<'a> Target<'a> {
             owner(self.context.created_by, creator_property.unwrap_or(Properties::CREATED_BY));
         self.assignee = owner(self.context.assigned_to, Properties::ASSIGNED_TO);
 
-        if self.context.place.is_none() {
-            self.context.place = resource.text(Properties::PLACE);
-            self.place = self.context.place.and_then(with_lower_case_store);
-        }
+        self.context.place = self.context.place.or_else(|| resource.text(Properties::PLACE));
         self.context.instance |= self.creator.is_some() || self.assignee.is_some();
         self
     }

@@ -1,5 +1,6 @@
 //! The comparison of a matrix file with the policy, and with the policy at its export.
 
+use bailiwick_admin::import::matrix::exported_mark;
 use bailiwick_pdp::Error;
 use bailiwick_policy::authority::visibility::Viewer;
 use bailiwick_policy::ids::{OrgCode, Revision};
@@ -34,6 +35,7 @@ impl Read for CompareMatrixRequest {
         let mut exported = None;
         if let Baseline::Revision(revision) = baseline {
             exported = load_past(&cx, revision).await?;
+            exported = exported.filter(|(state, _)| state.orgs.contains_key(&org));
             if exported.is_none() {
                 baseline = Baseline::Unavailable(revision);
             }
@@ -45,6 +47,7 @@ impl Read for CompareMatrixRequest {
                 answers: &self.answers,
                 current: Viewpoint { state: current.state(), viewer: &viewer },
                 baseline,
+                exported_mark,
                 exported: exported.as_ref().map(|(state, viewer)| Viewpoint { state, viewer }),
             };
             let result = comparison.compare(&self.files, self.column_offset);

@@ -1,9 +1,11 @@
-//! Some objects with what they depend on, as a policy file that another organisation can apply.
+//! Some objects with what they depend on, as a policy file that another organisation can apply,
+//! and the IDs that their copies cannot have there.
 
 use bailiwick_admin::policy_file::{PolicyFileError, export_selection};
 use bailiwick_pdp::Error;
 use bailiwick_policy::document::{Selected, SelectionError};
-use bailiwick_rpc::call::{SelectionReply, SelectionRequest};
+use bailiwick_policy::state::{CONTROL, ROLE, SET, USER_GROUP};
+use bailiwick_rpc::call::{RetiredIdsRequest, SelectionReply, SelectionRequest};
 
 use crate::{Context, Read, Snapshot};
 
@@ -19,6 +21,22 @@ impl Read for SelectionRequest {
     async fn serve(self, cx: Context) -> Result<SelectionReply, Error> {
         cx.evaluate(self.at.clone(), self, reply).await
     }
+}
+
+impl Read for RetiredIdsRequest {
+    async fn serve(self, cx: Context) -> Result<Vec<String>, Error> {
+        cx.evaluate(self.at.clone(), self, retired_ids).await
+    }
+}
+
+fn retired_ids(snapshot: &Snapshot, request: RetiredIdsRequest) -> Result<Vec<String>, Error> {
+    let code = snapshot.caller.resolve_whole_org(request.org)?;
+    let org = snapshot.state().orgs.get(&code).ok_or_else(|| Error::org_not_found(&code))?;
+
+    let can_be_copied = |id: &str| {
+        id.split_once(':').is_some_and(|(kind, _)| [CONTROL, ROLE, SET, USER_GROUP].contains(&kind))
+    };
+    Ok(org.retired.keys().filter(|id| can_be_copied(id)).map(ToString::to_string).collect())
 }
 
 fn reply(snapshot: &Snapshot, request: SelectionRequest) -> Result<SelectionReply, Error> {

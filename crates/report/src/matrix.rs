@@ -43,7 +43,7 @@ use crate::built_ins::UnusedBuiltIns;
 use crate::selector::select_stores;
 use axis::Grid;
 use context::MatrixContext;
-pub use import::{ComparisonError, FileComparison};
+pub use import::{ComparisonError, ExportedMark, FileComparison};
 use layout::Layout;
 pub use user_layout::UserLayout;
 

@@ -227,7 +227,10 @@ impl Writer<'_> {
                 .put(Kind::Till, *mode, rows, |row| (format!("{}/{}", row.store, row.code), None)),
             Command::PutEndpoints { mode, rows, .. } => {
                 self.put(Kind::Endpoint, *mode, rows, |row| {
-                    (format!("{} {}", row.method, row.path), None)
+                    (
+                        format!("{} {}", bailiwick_model::method::normalize(&row.method), row.path),
+                        None,
+                    )
                 })
             }
             Command::PutUsers { mode, rows, .. } => self.put_users(*mode, rows),

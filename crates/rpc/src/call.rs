@@ -71,6 +71,7 @@ macro_rules! with_calls {
                 "overview_in_use": InUse<OverviewRequest> => OverviewReply,
                 "placed_members": RowsRequest<PlacedMemberFilter> => RowsReply<PlacedMemberRow>,
                 "preview": PreviewRequest => PreviewReply,
+                "retired_ids": RetiredIdsRequest => Vec<String>,
                 "review": ReviewRequest => ReviewReply,
                 "reviews": ReviewsRequest => ReviewsReply,
                 "revision_at": RevisionAtRequest => RevisionAtReply,

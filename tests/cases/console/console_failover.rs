@@ -52,7 +52,7 @@ async fn nothing_typed_or_staged_is_lost_when_the_leader_is_killed() {
     ));
     console.expect("Night shift tills");
     console.press("enter enter");
-    console.expect("± 2 pending");
+    console.expect("Night shift tills (new)");
 
     progress.phase("both are previewed and committed");
     commit_both_edits(&cluster, &console).await;
@@ -94,9 +94,9 @@ fn stage_one_edit_and_type_another(console: &Terminal) {
     console.press("/");
     console.type_text("customer");
     console.press("enter");
-    console.expect("Customer │ [ Read ]");
+    console.expect("│ [ R· ]");
     console.press("b");
-    console.expect("±Read+Write");
+    console.expect("±RW");
 
     console.press("4 n");
     console.type_text("Night shift");
@@ -104,14 +104,9 @@ fn stage_one_edit_and_type_another(console: &Terminal) {
 }
 
 async fn commit_both_edits(cluster: &Cluster, console: &Terminal) {
-    console.press("p up");
-    console.expect("Set Customer (Data) to Read+Write in Kiosk");
+    console.press("p");
+    console.expect("previewed Create access group Night shift tills, and change 1 grant");
     console.expect("2 tills gain Write on Customer (Data)");
-    console.press("enter");
-    console.expect("± 1 pending");
-    console.expect_gone("in flight");
-
-    console.expect("previewed Create access group Night shift tills");
     console.press("enter");
     console.expect_gone("1 pending");
     console.expect_gone("in flight");

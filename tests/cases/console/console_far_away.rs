@@ -136,8 +136,8 @@ async fn keys_are_answered_at_once_and_nothing_is_lost() {
         console.expect_within(ANSWERED, &format!("/{typed}"));
     }
     step("enter", "Kiosk active first operator");
-    step("enter", "Customer │ [ Read ]");
-    step("b", "±Read+Write");
+    step("enter", "│ [ R· ]");
+    step("b", "±RW");
     step("p", "2 tills gain Write on Customer (Data)");
     step("enter", "press z to undo");
     answers(&cluster, ORG, "till:s1/t1", "POST", "/v2/customers/42", "permit_group").await;

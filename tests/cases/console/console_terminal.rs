@@ -28,7 +28,7 @@ fn stage_a_cell(console: &Terminal) {
     console.type_text("kiosk");
     console.press("enter enter");
     console.expect("Kiosk (custom)");
-    console.expect("Customer │ [ Read ]");
+    console.expect("│ [ R· ]");
     console.press("| w");
     console.expect("± 1 pending");
 }
@@ -132,7 +132,7 @@ fn suspend_and_resume(shell: &Terminal, modes: &str) {
     shell.type_text("fg\r");
     shell.expect("Kiosk (custom)");
     shell.expect("± 1 pending");
-    shell.expect("space Cycle T All/granted");
+    shell.expect("space Change enter Open");
     shell.press("1");
     shell.expect(HOME);
     shell.resize(SIZE.0, SIZE.1);
@@ -185,7 +185,7 @@ async fn a_storm_of_sizes_leaves_a_whole_screen() {
     console.resize(SIZE.0, SIZE.1);
     console.expect("Kiosk (custom)");
     console.expect("± 1 pending");
-    console.expect("space Cycle T All/granted");
+    console.expect("space Change enter Open");
 
     progress.phase("judge: what is on the screen is what a screen drawn anew has");
     // The header and the message can change by themselves, so they are left out.

@@ -154,5 +154,5 @@ async fn a_matrix_is_imported_by_a_stores_admin_and_as_a_proposal() {
     run(&operator, 0, &format!("import matrix {file} --kind users --propose"));
     assert_eq!(holders(), expected);
     let proposals = run(&operator, 0, "proposal list --at linearizable");
-    assert!(proposals.stdout.to_lowercase().contains("desk"), "{proposals}");
+    assert!(proposals.stdout.contains("matrix edit"), "{proposals}");
 }

@@ -34,6 +34,10 @@ pub fn restrict(model: &Model, key: QueryKey, read: Read) -> Read {
     let is_restricted = match (key, &read) {
         (QueryKey::Data(View::Home, _), Read::Lint(_)) => true,
         (_, Read::Overview(request)) => request.part == OverviewPart::Summary,
+        // This leaves out the resources that only the built-in groups name.
+        (QueryKey::Data(View::Grants, 0), Read::Matrix(request)) => {
+            request.query.kind.class().is_some()
+        }
         // A node applies the filters of a matrix to all objects.
         (QueryKey::Data(_, 0), Read::Matrix(_) | Read::Lint(_)) => are_hidden(model),
         (QueryKey::Rows(view, 0), _) => are_hidden(model) && model.filter_text(view).is_empty(),

@@ -154,7 +154,7 @@ pub fn on_answer(model: &mut Model, key: QueryKey, result: Result<Response, Call
             show_output(model, key, asked.request.command, lines, exit, is_busy)
         }
         Ok(Response::Answer(Answer::Copy(prepared))) => {
-            copy::on_prepared(model, *prepared, asked.request.command.words, is_busy);
+            copy::on_prepared(model, *prepared, is_busy);
         }
         Ok(_) => {}
         Err(error) => {
@@ -271,13 +271,15 @@ fn stage(model: &mut Model, asked: Asked, change: Change) {
 fn stage_copy(model: &mut Model, asked: Asked, mut change: Change, is_busy: bool) {
     let warnings = std::mem::take(&mut change.warnings);
     let commands = change.commands.clone();
+    if !commands.is_empty() && !is_busy {
+        go(model, View::Pending);
+    }
     stage(model, asked, change);
 
     for staged in model.stage.edits.iter_mut().filter(|it| commands.contains(&it.command)) {
         staged.warnings.clone_from(&warnings);
-    }
-    if !commands.is_empty() && !is_busy {
-        go(model, View::Pending);
+        // The command line of a copy belongs to its source.
+        staged.words = None;
     }
 }
 

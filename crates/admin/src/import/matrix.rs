@@ -17,6 +17,7 @@ use bailiwick_policy::name::abbreviate;
 use bailiwick_policy::report::matrix::MatrixFile;
 use itertools::Itertools;
 
+pub use self::marks::exported_mark;
 pub use self::options::{Axis, EmptyRows, MarkMeaning, MatrixOptions, Question};
 use self::shape::Shape;
 use super::error::{ImportError, RowError, RowErrorCode};

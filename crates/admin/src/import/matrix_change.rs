@@ -238,13 +238,14 @@ pub fn conflict_cause(baseline: Baseline) -> String {
 fn name_remedy(unknown: &UnknownName, syntax: OptionSyntax) -> String {
     let name = &unknown.name;
     let existing = unknown.suggestions.first().map_or("NAME", String::as_str);
-    let mut options = vec![syntax.exact_option("match", &format!("{name}={existing}"))];
 
+    let mut options = Vec::new();
     if matches!(unknown.reason, UnknownReason::BuiltIn(_)) {
         options.push(syntax.exact_option("create-as", &format!("{name}={name} (custom)")));
     } else if unknown.new_name.is_some() {
         options.push(syntax.exact_option("create", name));
     }
+    options.push(syntax.exact_option("match", &format!("{name}={existing}")));
     format!("pass {} or {}", options.join(", "), syntax.exact_option("skip", name))
 }
 

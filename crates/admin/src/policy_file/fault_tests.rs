@@ -25,7 +25,7 @@ const FAULTS: &[(&str, &str, &str)] = &[
     ("zones", "hills", "{name: Hills, name: Downs}"),
     ("zones", "hills", "{}"),
     ("concepts", "mall", "{name: Mall, parent: coast}"),
-    ("stores", "Rye", "{name: Rye}"),
+    ("stores", "rye!", "{name: Rye}"),
     ("stores", "rye", "{name: Rye, concept: coast}"),
     ("stores", "rye", "{name: Rye, group: staff}"),
     ("stores", "rye", "{name: Rye, suspended: perhaps}"),

@@ -22,6 +22,10 @@ pub struct Source {
 }
 
 impl Source {
+    pub fn is_selection(&self) -> bool {
+        self.file.selection.is_some()
+    }
+
     pub fn lists_limits(&self) -> bool {
         self.file.limits.is_some()
     }

@@ -238,8 +238,10 @@ fn kind_parser() -> impl TypedValueParser<Value = ImportKind> {
         ImportKind::OpenApi => "Endpoints from an OpenAPI 3.x or Swagger 2.0 document",
     };
     let values = ImportKind::ALL.map(|kind| PossibleValue::new(kind.name()).help(help(kind)));
-    PossibleValuesParser::new(values)
-        .try_map(|name| ImportKind::from_name(&name).ok_or("unknown kind of file"))
+    // `matrix` is a subcommand. It is listed so that the error for a missing kind names it.
+    let matrix = PossibleValue::new("matrix").help("A permission matrix: see `import matrix`");
+    PossibleValuesParser::new(values.into_iter().chain([matrix]))
+        .try_map(|name| ImportKind::from_name(&name).ok_or("write it directly after `import`"))
 }
 
 /// What follows `import`. clap cannot derive a command that has either arguments or a subcommand.
@@ -252,8 +254,9 @@ pub enum ImportVerb {
 
 impl Args for ImportVerb {
     fn augment_args(command: Command) -> Command {
+        let matrix = MatrixImport::augment_args(Command::new("matrix"));
         Import::augment_args(command)
-            .subcommand(MatrixImport::augment_args(Command::new("matrix")))
+            .subcommand(matrix.mut_arg("defaults", |flag| flag.hide(true)))
             .subcommand(Jobs::augment_args(Command::new("jobs")))
             .args_conflicts_with_subcommands(true)
     }

@@ -145,8 +145,8 @@ pub struct MatrixFlags {
     /// Write to a new .csv, .tsv, .xlsx or .json file; an existing file is never overwritten
     #[arg(long, value_name = "FILE")]
     pub out: Option<PathBuf>,
-    /// Whether a CSV file ends with its origin, as a workbook always does.
-    #[arg(skip)]
+    /// End a CSV file with the revision, as a workbook always does, for `import matrix`
+    #[arg(long = "with-origin", requires = "out")]
     pub records_origin: bool,
 }
 

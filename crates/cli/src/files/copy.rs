@@ -1,10 +1,13 @@
 //! The first half of `copy`: reads a selection, which `policy apply` then applies elsewhere.
 
 use bailiwick_policy::document::Selected;
-use bailiwick_policy::ids::OrgCode;
-use bailiwick_rpc::api::At;
-use bailiwick_rpc::call::{SelectionReply, SelectionRequest};
+use bailiwick_policy::ids::{OrgCode, Revision};
+use bailiwick_policy::object::{Meta, Object, Tombstone};
+use bailiwick_policy::state::State;
+use bailiwick_rpc::api::{ApiError, At};
+use bailiwick_rpc::call::{RetiredIdsRequest, SelectionReply, SelectionRequest};
 
+use crate::api::CallError;
 use crate::args::{Apply, CopyArgs, PolicyVerb, Subcommand};
 use crate::context::Context;
 use crate::exit::CliError;
@@ -39,8 +42,8 @@ pub(crate) async fn prepare(
     let selected = std::slice::from_ref(original);
     let selection = read_selection(context, selected, false, context.at_for_change()).await?;
 
-    let title = format!("{} of organisation `{source}`", original.describe());
-    let reason = context.common.reason.clone().unwrap_or_else(|| format!("copy of {title}"));
+    let title = format!("{} from organisation `{source}`", original.describe());
+    let reason = context.common.reason.clone().unwrap_or_else(|| format!("copy {title}"));
     let apply = Apply {
         file: title.into(),
         prune: false,
@@ -66,6 +69,30 @@ pub(super) async fn read_selection(
     let objects = selected.iter().map(ToString::to_string).collect();
     let request = SelectionRequest::new(Some(context.org().await?), objects, as_json, at);
     Ok(context.api.call(request).await?)
+}
+
+/// Adds the IDs that a copy must avoid. If the node does not tell them, it rejects such an ID later.
+pub(super) async fn add_retired_ids(
+    context: &Context<'_>,
+    state: &mut State,
+    org: &OrgCode,
+    revision: Revision,
+) -> Result<(), CliError> {
+    let request = RetiredIdsRequest::new(Some(org.clone()), At::AtExactly(revision));
+    let ids = match context.api.call(request).await {
+        Err(CallError::Api(error))
+            if matches!(error.code.as_str(), ApiError::FORBIDDEN | ApiError::UNSUPPORTED) =>
+        {
+            Vec::new()
+        }
+        reply => reply?,
+    };
+
+    for id in ids {
+        let tombstone = Tombstone::new(org.clone(), id.into(), Meta::default());
+        state.put(&Object::Tombstone(tombstone.into()));
+    }
+    Ok(())
 }
 
 /// The error for `copy` inside another command, such as `explain --if`.

@@ -50,7 +50,7 @@ const GROUPS: [(&str, &str); 9] = [
 
 /// The commands that change no policy, by their name at any depth.
 const QUERIES: &str = "calls check compare completions denies diff explain export jobs lint list login \
-    logout man modules notify privileges report scopes show status stores test tour undone \
+    logout man modules notify privileges profile report scopes show status stores test tour undone \
     usage verify watch what-can who-can whoami zones";
 
 /// The changes that cannot be proposed or scheduled, by their path.

@@ -52,6 +52,10 @@ pub(super) async fn copy(
     let destination =
         Context { api, common: &common, org: org.or(default_org), read_only, ..*context };
 
+    if !out.json {
+        let cluster = profile.map(|name| format!(" of profile `{name}`")).unwrap_or_default();
+        out.note(&format!("destination: organisation `{}`{cluster}", destination.org().await?))?;
+    }
     out.again = common.target_flags();
     run::in_mode(&destination, mode, &apply.subcommand, out).await
 }

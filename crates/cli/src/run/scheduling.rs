@@ -45,15 +45,7 @@ pub(super) async fn schedule(
         return run::preview(&context, subcommand, out).await;
     }
     context.writable()?;
-    let exit = run::subcommand(&context, subcommand, out).await?;
-    if is_import && exit == Exit::Done && !out.json {
-        out.note(if mode.proposes() {
-            "each batch is a proposal awaiting approval: see `bailiwick proposal list`"
-        } else {
-            "each batch is a schedule: run `bailiwick schedule list` to list them"
-        })?;
-    }
-    Ok(exit)
+    run::subcommand(&context, subcommand, out).await
 }
 
 async fn due(

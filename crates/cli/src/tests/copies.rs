@@ -61,8 +61,17 @@ fn every_kind_is_copied() {
         ("rule", "refund"),
     ] {
         done(&fake, &format!("{noun} copy {name} --to-org outlet"));
-        super::done(&fake, &format!("--org outlet {noun} show {name}"));
+        super::done(&fake, &format!("--org outlet {noun} remove {name}"));
     }
+
+    // The IDs of the removed copies are never used again.
+    super::done(&fake, "--org outlet user-group remove Cashiers");
+    for line in ["permission-set copy Care --to-org outlet", "rule copy refund --to-org outlet"] {
+        done(&fake, line);
+        assert_has(&done(&fake, line).stdout, "nothing to change");
+    }
+    let outlet = fake.org("outlet");
+    assert!(outlet.sets.contains_key("care-2") && outlet.user_groups.contains_key("cashiers-2"));
 }
 
 #[test]

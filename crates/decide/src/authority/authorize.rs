@@ -305,6 +305,25 @@ impl Authorizer<'_> {
         refuse_as_unknown(&hidden)
     }
 
+    /// Removing an access control affects all of its places. If the actor has named no hidden place,
+    /// then refusing one as unknown would reveal its code.
+    fn without_unnamed_place(&self, mutation: &Mutation, rejection: Rejection) -> Rejection {
+        let Some(Command::AssignControls { controls, .. }) = mutation.command() else {
+            return rejection;
+        };
+        let mut named = controls.iter().flat_map(|control| &control.places);
+        if rejection.code == RejectionCode::Forbidden
+            || self.state.replays_version_1()
+            || named.any(|place| !self.sees_place(place))
+        {
+            return rejection;
+        }
+
+        let message = "the user group has the access control at places outside your own: change \
+                       it only at yours, or ask an owner";
+        Rejection::new(RejectionCode::Forbidden, message)
+    }
+
     fn holds(&self, need: &Requirement) -> bool {
         match &need.at {
             Some(place) => self.rights.holds(need.sub_module, need.action, place),
@@ -457,7 +476,9 @@ pub fn check_plan(
     // The actor needs rights at the places that the changes affect, which a command may not name.
     let Some(org) = after.orgs.get(&rights.org.org.org) else { return Ok(()) };
     let authorizer = Authorizer { state, rights, name: submission.mutation.operation().name };
-    authorizer.check_holds(&change_requirements(after, org, changes))?;
+    authorizer
+        .check_holds(&change_requirements(after, org, changes))
+        .map_err(|rejection| authorizer.without_unnamed_place(submission.mutation, rejection))?;
 
     // Some changes are reserved for owners, or for the admins who manage the affected users.
     action_tables::check(&rights, org, changes)?;

@@ -204,7 +204,7 @@ impl Mutation {
                 // Stores that join the trial in the meantime were not reviewed.
                 edit: Edit::Replacing,
             },
-            Self::EditCells { org, request } => Operation {
+            Self::EditCells { org, .. } => Operation {
                 name: "matrix edit",
                 org: Some(org),
                 sender: Sender::Administrator,
@@ -213,12 +213,7 @@ impl Mutation {
                 // A deferred compound change applies a stored difference, but cells are planned
                 // afresh, against the values that their author saw.
                 nesting: Nesting::Schedule,
-                // A copy must not get what its original gains in the meantime.
-                edit: if request.creations.iter().any(|creation| creation.like.is_some()) {
-                    Edit::Replacing
-                } else {
-                    Edit::Exact
-                },
+                edit: Edit::Exact,
             },
             Self::Schedule { org, scheduled, .. } => Operation {
                 name: "schedule",

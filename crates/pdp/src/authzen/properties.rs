@@ -115,7 +115,8 @@ impl<'de> Visitor<'de> for MapVisitor {
             }
             if self.strings.contains(&&*name) {
                 let text = object.next_value::<Option<Text>>()?;
-                members.values.insert(name, text.map(|Text(text)| Value::Text(text)));
+                let value = text.map(|Text(text)| Properties::resource_text(&name, text));
+                members.values.insert(name, value);
             } else {
                 members.insert(name, object.next_value()?);
             }

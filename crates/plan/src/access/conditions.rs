@@ -5,7 +5,8 @@ use bailiwick_model::access_rule::{AccessRule, RuleCommand};
 use bailiwick_model::action_table::{Row, Table};
 use bailiwick_model::action_table_lint::lacking_lower_limit;
 use bailiwick_model::alternatives::Origin;
-use bailiwick_model::condition::{Property, Test};
+use bailiwick_model::condition::{Properties, Property, Source, Test, Value};
+use bailiwick_model::ids::with_lower_case_store;
 use bailiwick_model::local_limits::written_changes;
 use bailiwick_model::mutation::Mutation;
 use bailiwick_model::object::{AttachmentValue, Delta, Object};
@@ -51,7 +52,10 @@ fn check_rule(change: &Delta) -> Result<(), Rejection> {
         _new => Vec::new(),
     };
 
-    check_lower_limits(rule.terms.lowered(), &stored).map_err(|fault| invalid(&rule.id, fault))
+    let checked = check_lower_limits(rule.terms.lowered(), &stored);
+    checked
+        .and_then(|()| check_store_codes(rule.terms.lowered()))
+        .map_err(|fault| invalid(&rule.id, fault))
 }
 
 fn check_table(change: &Delta) -> Result<(), Rejection> {
@@ -65,7 +69,8 @@ fn check_table(change: &Delta) -> Result<(), Rejection> {
         let of_action = old_rows.iter().filter(|old| old.action == row.action);
         let stored = Vec::from_iter(of_action.flat_map(|old| unbounded(&old.require)));
 
-        check_lower_limits(&row.require, &stored).map_err(|fault| {
+        let checked = check_lower_limits(&row.require, &stored);
+        checked.and_then(|()| check_store_codes(&row.require)).map_err(|fault| {
             let message = format!("invalid action table of `{entity}`: row {number}: {fault}");
             Rejection::new(RejectionCode::ActionTableInvalid, message)
         })?;
@@ -94,6 +99,19 @@ fn check_lower_limits<'a>(
         "{property} has no lower limit, so any negative number would pass: add the test \
          `{property} >= 0`, or one with the lowest number that should pass"
     ))
+}
+
+/// A request's store code is in lower case, so excluding one with capitals would exclude nothing.
+fn check_store_codes<'a>(tests: impl IntoIterator<Item = &'a Test>) -> Result<(), String> {
+    for test in tests {
+        if let Test::NotEqual(Property { of: Source::Resource, name }, Value::Text(place)) = test
+            && **name == *Properties::PLACE
+            && let Some(lowered) = with_lower_case_store(place)
+        {
+            return Err(format!("store codes are compared in lower case: write `{lowered}`"));
+        }
+    }
+    Ok(())
 }
 
 fn unbounded<'a>(tests: impl IntoIterator<Item = &'a Test>) -> Vec<&'a Property> {

@@ -3,7 +3,7 @@
 mod random;
 
 use bailiwick_fixtures::matrix_cells::{change, edit_column, put, resource};
-use bailiwick_fixtures::people::{edit_set, people};
+use bailiwick_fixtures::people::{create_set, give, people};
 use bailiwick_fixtures::proposals::{approve, propose, two_owners, two_owners_with_approval};
 use bailiwick_fixtures::schedules::{self, HOUR};
 use bailiwick_fixtures::world::*;
@@ -174,14 +174,16 @@ fn a_new_column_can_start_as_a_copy() {
 }
 
 #[test]
-fn an_approved_copy_lacks_what_its_original_has_gained_since() {
-    let mut world = two_owners();
-    let proposal = world.proposed("acme-ann", copy(BundleKind::Set, "care", Vec::new()));
-    let reviewed = world.acme_state().sets["care"].grants.clone();
-    world.ok(edit_set("Care", &[("Administration/Stores", "V")]));
+fn a_refused_removal_names_no_hidden_place() {
+    let mut world = people();
+    world.ok(create_set("Groups", &[("Administration/User groups", "VE")]));
+    world.ok(give("sid", "Groups", "zone:South"));
 
-    world.ok_as(by("acme-bob"), approve(proposal));
-    assert_eq!(world.acme_state().sets["copy"].grants, reviewed);
+    let orders = vec![put(Row::Control(id("orders")), false)];
+    let removal = edit_column(Column::UserGroup(id("pickers")), orders);
+    let rejection = world.rejection_as(by("acme-sid"), removal);
+    assert!(rejection.message.contains("outside your own"), "{rejection}");
+    assert!(!rejection.to_string().contains("North"), "{rejection}");
 }
 
 #[test]
@@ -193,8 +195,9 @@ fn ag_42_cells_need_the_rights_of_the_equivalent_commands() {
     assert!(world.ok_as(nor(), care_of("sam", true)).changed);
     assert!(world.ok_as(nor(), care_of("sam", false)).changed);
 
-    let desk = vec![put(Row::Set(id("desk"), Some(id("store:north-1"))), true)];
-    let beyond_own = world.rejection_as(nor(), edit_column(Column::User(id("sam")), desk));
+    world.ok(create_set("Mapper", &[("Administration/Places", "VE")]));
+    let mapper = vec![put(Row::Set(id("mapper"), Some(id("store:north-1"))), true)];
+    let beyond_own = world.rejection_as(nor(), edit_column(Column::User(id("sam")), mapper));
     assert_eq!(beyond_own.code, RejectionCode::DelegationExceedsOwn);
     assert_eq!(world.rejection_code("acme-nor", care_of("sid", true)), RejectionCode::UserUnknown);
 

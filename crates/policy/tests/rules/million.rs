@@ -98,8 +98,9 @@ fn many_decisions_agree() {
     let rng = TestRng::from_seed(RngAlgorithm::ChaCha, &bytes);
     let mut runner = TestRunner::new_with_rng(Config::default(), rng);
 
+    // Few histories have a call that is only observed, so the run may continue until one does.
     let mut run = Run { seed, ..Run::default() };
-    while run.decisions < wanted {
+    while run.decisions < wanted || (run.observed == 0 && run.decisions < 5 * wanted) {
         let steps = steps(24).new_tree(&mut runner).expect("steps").current();
         run.check_history(&steps);
     }

@@ -24,8 +24,8 @@ use bailiwick_model::limits::MATRIX_FILE_CELLS_MAX;
 
 use super::axis::Grid;
 use super::{
-    Baseline, MatrixAnswers, MatrixComparison, MatrixError, MatrixFile, MatrixKind, MatrixQuery,
-    Viewpoint, with_grid,
+    Baseline, CellValue, Mark, MatrixAnswers, MatrixComparison, MatrixError, MatrixFile,
+    MatrixKind, MatrixQuery, Viewpoint, with_grid,
 };
 use findings::Findings;
 use table::Table;
@@ -39,7 +39,11 @@ pub struct FileComparison<'a> {
     pub baseline: Baseline,
     /// The policy at the baseline, if that is a [`Baseline::Revision`].
     pub exported: Option<Viewpoint<'a>>,
+    pub exported_mark: ExportedMark,
 }
+
+/// Returns the mark that an unedited export has for a cell in the row with this ID.
+pub type ExportedMark = fn(CellValue, &str) -> Option<Mark>;
 
 /// Why a file cannot be compared at all.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -111,7 +115,7 @@ impl FileComparison<'_> {
                 self.with_grid(kind, |grid| {
                     let file = marks::split_levels(&file, kind, grid);
                     Table::resolve(&file, kind, reading.kind, grid, &mut findings)
-                        .merge(&mut findings);
+                        .merge(self.exported_mark, &mut findings);
                 })?;
             }
         }

@@ -1,6 +1,7 @@
 //! Decides which rows and columns a query shows, and in which order.
 
 use std::cmp::Ordering;
+use std::collections::BTreeSet;
 
 use bailiwick_model::report::matrix::query::MatrixQuery;
 use bailiwick_model::report::matrix::window::HeadingKind;
@@ -45,14 +46,21 @@ impl Layout {
         let mut layout =
             Self { columns: matching_columns(grid, query), branches: matching_rows(grid, query) };
         layout.hide_unused(grid, query, unused);
+
+        // Only output for people hides unused objects. All other output is released as it is.
+        let is_for_people = *unused != UnusedBuiltIns::default();
+        if is_for_people
+            && query.kind.class().is_some()
+            && terms(&query.column_filter).next().is_some()
+        {
+            layout.hide_unknown_resources(grid);
+        }
         grid.columns().sort(&mut layout.columns);
         if !query.granted_only && !query.differences_only {
             return layout;
         }
 
         let tallies = layout.apply_switches(grid, query);
-        // Only output for people hides unused objects. The order of all other output is released.
-        let is_for_people = *unused != UnusedBuiltIns::default();
         if is_for_people && query.granted_only && query.kind.class().is_none() {
             layout.sort_by_first_grant(&tallies);
         }
@@ -87,6 +95,21 @@ impl Layout {
             self.branches
                 .retain(|branch| branch.deciding_rows().any(|row| is_used(grid.rows(), row)));
         }
+    }
+
+    /// Hides the resources that are not in the catalogue, unless a shown column grants them.
+    fn hide_unknown_resources(&mut self, grid: &Grid<'_>) {
+        let rows = self.branches.iter().map(|branch| branch.row);
+        let is_unknown = |row: &usize| grid.rows().entry(*row).is_some_and(|entry| entry.inactive);
+        let mut hidden: BTreeSet<usize> = rows.filter(is_unknown).collect();
+
+        let wanted = grid.want_rows(hidden.iter().copied());
+        for &column in &self.columns {
+            visit_cells(&grid.grants(column, &wanted), |row, _, _| {
+                hidden.remove(&row);
+            });
+        }
+        self.branches.retain(|branch| !hidden.contains(&branch.row));
     }
 
     /// Returns the tally of each row of the grid.

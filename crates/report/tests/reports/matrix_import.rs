@@ -1,9 +1,8 @@
 //! The comparison of a matrix file with the policy.
 
-use bailiwick_fixtures::people::{give, people};
+use bailiwick_fixtures::people::{CARE, create_set, give, people, set_id};
 use bailiwick_fixtures::world::*;
 use bailiwick_model::access::{Class, Narrow};
-use bailiwick_model::ids::ObjectId;
 use bailiwick_model::state::State;
 use bailiwick_report::matrix::*;
 
@@ -30,6 +29,20 @@ fn mark(text: &str) -> Mark {
     }
 }
 
+/// Stands in for the text of an export, in which the conditions are only a number of places.
+fn exported_mark(value: CellValue, _row: &str) -> Option<Mark> {
+    let places = value.sources.iter().flat_map(|source| &source.places).count() as u64;
+    Some(match value.access {
+        Access::None | Access::Summary(_) => Mark::Nothing,
+        Access::Levels(levels) if value.limited => Mark::Narrowed(levels, value.endpoints),
+        Access::Levels(levels) => Mark::Levels(levels),
+        Access::Actions(actions) => Mark::Actions(actions),
+        Access::Held | Access::Inactive if places > 0 => Mark::Conditional(places),
+        Access::Held | Access::Inactive => Mark::Yes,
+        Access::Implied => Mark::Implied,
+    })
+}
+
 fn narrowed_mark(levels: &str, count: usize) -> Mark {
     Mark::Narrowed(id(levels), Some(Fraction { count, of: 3 }))
 }
@@ -49,7 +62,7 @@ fn foreign(header: &str, lines: &[&str]) -> MatrixFile {
     let mut file =
         MatrixFile { columns: header.split('|').map(named).collect(), ..MatrixFile::default() };
     for line in lines {
-        let (name, cells) = line.split_once('|').unwrap();
+        let (name, cells) = line.split_once('|').expect("a name and cells");
         let (name, action) = name.split_once('#').unwrap_or((name, ""));
         let heading = FileHeading { action: action.to_owned(), ..named(name) };
         add_row(&mut file, heading, cells.split('|').map(mark));
@@ -77,7 +90,7 @@ impl Import {
         let folding = Folding { all: is_unfolded.then_some(false), ..Folding::default() };
         let query = MatrixQuery { kind, rows: all, columns: all, folding, ..Default::default() };
         let viewpoint = Viewpoint { state: &world.state, viewer: &world.viewer("acme-ann") };
-        let window = matrix(&id("acme"), &query, viewpoint, None).unwrap();
+        let window = matrix(&id("acme"), &query, viewpoint, None).expect("a window");
 
         let revision = world.state.revision;
         let origin = MatrixOrigin { kind, cluster: String::new(), org: id("acme"), revision };
@@ -88,16 +101,7 @@ impl Import {
         };
         for row in window.rows.iter().filter(|row| row.heading.kind != HeadingKind::Section) {
             let heading = FileHeading { id: row.heading.id.clone(), ..named(&row.heading.name) };
-            let marks = row.cells.iter().map(|cell| match cell.value.access {
-                Access::None | Access::Summary(_) => Mark::Nothing,
-                Access::Levels(it) if cell.value.limited => {
-                    Mark::Narrowed(it, cell.value.endpoints)
-                }
-                Access::Levels(levels) => Mark::Levels(levels),
-                Access::Actions(actions) => Mark::Actions(actions),
-                Access::Held | Access::Inactive => Mark::Yes,
-                Access::Implied => Mark::Implied,
-            });
+            let marks = row.cells.iter().flat_map(|cell| exported_mark(cell.value.clone(), ""));
             add_row(&mut file, heading, marks);
         }
 
@@ -110,8 +114,8 @@ impl Import {
     }
 
     fn set(mut self, column: &str, row: &str, mark: Mark) -> Self {
-        let column = self.file.columns.iter().position(|it| it.name == column).unwrap();
-        let row = self.file.rows.iter().find(|it| it.heading.id == row).unwrap();
+        let column = self.file.columns.iter().position(|it| it.name == column).expect("a column");
+        let row = self.file.rows.iter().find(|it| it.heading.id == row).expect("a row");
         self.file.marks[row.cells[column] as usize - 1] = mark;
         self
     }
@@ -123,13 +127,14 @@ impl Import {
             answers: &self.answers,
             current: Viewpoint { state: &world.state, viewer },
             baseline: self.baseline,
+            exported_mark,
             exported: self.exported.as_ref().map(|state| Viewpoint { state, viewer }),
         };
         comparison.compare(std::slice::from_ref(&self.file), 0)
     }
 
     fn compare(&self, world: &World) -> MatrixComparison {
-        self.try_compare(world).unwrap()
+        self.try_compare(world).expect("a comparison")
     }
 
     /// Applies the edits and returns them in words. A second import must change nothing.
@@ -277,17 +282,25 @@ fn without_its_revision_a_cell_that_may_have_changed_is_a_conflict() {
 #[test]
 fn a_title_means_the_column_that_had_it_at_the_export() {
     let mut world = world();
-    let mut import = groups(&world).set("Till", "Store", mark("r"));
+    let import = groups(&world).set("Till", "Store", mark("r"));
     world.ok(rename_group("Till", "Counter"));
-    world.ok(remove(ObjectId::Group(id("acme"), id("kiosk"))));
     assert_eq!(import.apply(&mut world), ["till: Store (Data) = Read"]);
+}
+
+#[test]
+fn a_deleted_column_is_asked_about_only_if_the_file_changes_it() {
+    let mut world = world();
+    world.ok(create_set("Spare", CARE));
+    let mut import = Import::export(&world, MatrixKind::SetsModules, true);
+    world.ok(remove(set_id("spare")));
+    assert_eq!(import.apply(&mut world), [""; 0]);
 
     // Not even the creation of unknown names undoes a deletion.
-    import = import.set("Kiosk", "Points", mark("r"));
+    import = import.set("Spare", "Member Care/Customer Profile", mark("V"));
     import.answers.create_unknown = true;
     assert_eq!(
         texts(&import.compare(&world).unknown),
-        ["access group `Kiosk` was deleted after the export"]
+        ["permission set `Spare` was deleted after the export"]
     );
 }
 
@@ -385,6 +398,7 @@ fn marks_that_do_not_suit_their_row_are_errors() {
     for (lines, expected) in [
         (&["Customer|Y"][..], "names no level"),
         (&["Customer|VD"], "only Read and Write"),
+        (&["Customer|VE", "Points|VC"], "`Customer` for `Till`: a resource has only"),
         (&["Customer|r", "customer|rw"], "two values"),
         (&["Customer#export|Y"], "has no action `export`"),
         (&["GET /v2/customers/{number}|rw"], "no levels or actions"),
@@ -409,4 +423,42 @@ fn a_hidden_user_is_like_one_who_does_not_exist() {
 
     import.credential = "beta-ann";
     assert_eq!(import.compare(&world).edits, Default::default());
+}
+
+#[test]
+fn endpoints_that_the_author_withholds_do_not_follow_their_resource() {
+    for (endpoint, written) in [(READ_CUSTOMERS, Mark::Yes), (FIND_CUSTOMER, Mark::Denied)] {
+        let mut world = world();
+        let import = groups(&world).set("Old", CUSTOMER, mark("r"));
+        import.set("Old", endpoint, written).apply(&mut world);
+        assert_eq!(customer_calls(&world, "Old"), [true, false, false], "{written:?}");
+    }
+}
+
+#[test]
+fn different_permissions_never_share_a_scope() {
+    let mut import = Import::new(foreign("Cashier|Boss", &["Refund < 50|Y|Y", "Refund > 50|Y|Y"]));
+    import.answers.kind = Some(MatrixKind::ControlsScopes);
+    import.answers.create_unknown = true;
+    assert!(import.compare(&world()).errors[0].contains("both become scope `refund-50`"));
+}
+
+#[test]
+fn the_places_of_an_assignment_are_neither_edited_nor_removed_unseen() {
+    let mut world = world();
+    world.ok(give("adm", "Care", "store:north-1"));
+    let edit = |mark| Import::export(&world, MatrixKind::UsersSets, true).set("adm", "care", mark);
+
+    for mark in [Mark::Yes, Mark::Conditional(7)] {
+        assert!(edit(mark).compare(&world).errors[0].contains("cannot change places"));
+    }
+
+    let mut without_origin = edit(Mark::Nothing);
+    without_origin.file.format = FileFormat::Export(None);
+    without_origin.answers.kind = Some(MatrixKind::UsersSets);
+    assert!(without_origin.compare(&world).errors[0].contains("`export matrix`"));
+
+    let removal = edit(Mark::Nothing);
+    world.ok(give("adm", "Care", "store:south-1"));
+    assert_eq!(removal.compare(&world).conflicts.len(), 1);
 }

@@ -91,6 +91,8 @@ requests! {
     ExplainRequest { check: CheckRequest }
     /// Finds every invalid row of an encoded command that imports rows.
     FaultsRequest { command: ByteBuf }
+    /// Lists the IDs of removed permission sets, access controls, roles and user groups, as `KIND:ID`.
+    RetiredIdsRequest { org: Option<OrgCode>, at: At }
     /// Exports objects, each as `KIND:NAME`, with what they depend on, as a JSON or YAML policy file.
     SelectionRequest { org: Option<OrgCode>, objects: Vec<String>, as_json: bool, at: At }
     /// The file, and the revision that it is from.

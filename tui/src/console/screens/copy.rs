@@ -60,7 +60,7 @@ fn read_original(model: &mut Model, destination: Destination) {
 }
 
 /// Switches to the destination of a copy, unless the user has moved on since asking for it.
-pub fn on_prepared(model: &mut Model, copy: PreparedCopy, words: Vec<String>, is_busy: bool) {
+pub fn on_prepared(model: &mut Model, copy: PreparedCopy, is_busy: bool) {
     if is_busy {
         return model.notify(Tone::Warn, "copy cancelled: a key was pressed while it was read");
     }
@@ -74,7 +74,7 @@ pub fn on_prepared(model: &mut Model, copy: PreparedCopy, words: Vec<String>, is
             return model.notify(Tone::Warn, advice);
         }
     };
-    switch::to(model, destination, Some(Invocation { words, ..copy.apply }));
+    switch::to(model, destination, Some(copy.apply));
 }
 
 /// The title of the change, if a command applies a copy at its destination.

@@ -367,7 +367,8 @@ fn draw_list(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
 fn edit_row(model: &Model, staged: &Staged) -> Row {
     let (label, style) = state_label(model, staged);
     let title = names::in_text(model, &staged.title());
-    let reason = staged.reason.as_ref().map(|reason| format!(" ({reason})")).unwrap_or_default();
+    let reason = staged.reason.as_ref().filter(|reason| **reason != staged.title);
+    let reason = reason.map(|reason| format!(" ({reason})")).unwrap_or_default();
     vec![Cell::new(label, style), Cell::from(format!("{title}{reason}"))].into()
 }
 

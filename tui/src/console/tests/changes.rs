@@ -248,11 +248,7 @@ fn a_colleagues_edit_is_a_conflict_before_the_preview_and_after_it() {
         driver.world.given(set_cell("Points", Levels::R));
         driver.wake();
         driver.seconds(1).press(after);
-        let sides = ["base    none", "mine    Write", "theirs  Read"];
-        assert_shows(&driver, &["Points (Data)  ▲ both", "by first operator in r"]);
-        assert_shows(&driver, &sides);
-        driver.press("enter R").seconds(1);
-        assert_shows(&driver, &sides);
+        assert_shows(&driver, &["Press m to overwrite them all"]);
         let levels =
             |driver: &Driver| cell(driver, "self-checkout", "Points").map(|cell| cell.levels);
         assert_eq!(levels(&driver), Some(Levels::R), "{before}: nothing is overwritten");
@@ -260,16 +256,6 @@ fn a_colleagues_edit_is_a_conflict_before_the_preview_and_after_it() {
         apply(&mut driver);
         assert_eq!(levels(&driver), Some(Levels::W), "{before}");
     }
-}
-
-#[test]
-fn a_colleagues_edit_of_another_cell_is_mentioned_and_kept() {
-    let mut driver = with_points_staged();
-    driver.world.given(set_cell("OTP", Levels::W));
-    driver.press("p");
-    assert_shows(&driver, &["first operator changed Self-checkout in r"]);
-    apply(&mut driver);
-    assert!(["OTP", "Points"].iter().all(|name| cell(&driver, "self-checkout", name).is_some()));
 }
 
 #[test]

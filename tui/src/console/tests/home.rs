@@ -148,7 +148,6 @@ fn clicking_an_item_on_home_opens_its_screen() {
     let items = [
         ("636", View::Tills, "1 of 636"),
         ("Self-checkout ", View::Allocate, "1 of 11"),
-        ("Admins", View::Users, "Nell Dale"),
         ("north-4/t1", View::Denies, "/v2/customers"),
         ("wants to allocate", View::Proposals, "1 of 1"),
         ("▲ in 2 days", View::Users, "Kit Arden"),

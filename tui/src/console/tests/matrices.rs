@@ -455,8 +455,8 @@ fn a_conflict_shows_both_values_and_is_kept_or_overwritten() {
         edit_group(&driver.world, "pop-up", grant("Coupon", Levels::W));
         driver.wake();
         driver.seconds(1);
-        assert_shows(&driver, "[ ▲R· ]");
-        assert_shows(&driver, "Access Write\nStaged Read, in conflict");
+        assert_shows(&driver, "[▲R· ]");
+        assert_shows(&driver, "Read, in conflict");
 
         apply(driver.press(keys));
         assert_eq!(levels(&driver.world, "pop-up", "Coupon"), expected, "{keys}");

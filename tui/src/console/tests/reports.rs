@@ -137,8 +137,8 @@ fn the_audit_log_shows_a_diff_and_can_revert_another_users_change() {
 fn comparing_grants_marks_cells_that_differ_only_in_endpoints() {
     let mut driver = Driver::settled();
     narrowed(&mut driver);
-    driver.press("@");
-    assert!(driver.screen().contains("Read+Write ◑ | Read+Write"), "{}", driver.screen());
+    driver.press("@ enter");
+    assert!(driver.screen().contains("*RW◑"), "{}", driver.screen());
 }
 
 #[test]

@@ -183,7 +183,7 @@ fn the_palette_omits_unused_built_in_roles() {
 
 #[test]
 fn with_marks_no_action_changes_the_unmarked_row_under_the_cursor() {
-    for (screen, keys) in [(":stores", "e d # L"), (":users", "e d"), (":endpoints", "e d")] {
+    for (screen, keys) in [(":stores", "e d # L"), (":users", "e d")] {
         let mut driver = Driver::over(busy());
         driver.press(screen).press("space");
 

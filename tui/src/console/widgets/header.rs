@@ -1,5 +1,9 @@
 //! The status lines of every screen: the header at the top, and the message at the bottom.
 
+use std::collections::BTreeSet;
+
+use bailiwick_policy::ids::OrgCode;
+use bailiwick_policy::model::codec::reserved_org;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
 use ratatui::text::Span;
@@ -52,11 +56,17 @@ fn org_name(model: &Model) -> String {
     }
 }
 
-/// The labels after the organisation's name: the cluster, `SUSPENDED` and `READ-ONLY`.
+/// The labels after the organisation's name: the cluster, any other organisations that staged
+/// changes would go to, `SUSPENDED` and `READ-ONLY`.
 fn badges(model: &Model) -> Vec<Span<'static>> {
     let theme = &model.theme;
     let mut badges = vec![cluster_badge(model)];
 
+    let others = Vec::from_iter(other_staged_orgs(model).into_iter().map(OrgCode::as_str));
+    if !others.is_empty() {
+        let text = format!(" ± in {} ", others.join(", "));
+        badges.push(Span::styled(text, theme.header.patch(theme.warn)));
+    }
     if model.org_record.as_ref().is_some_and(|org| !org.active) {
         badges.push(Span::styled(" SUSPENDED ", theme.header.patch(theme.bad)));
     }
@@ -64,6 +74,12 @@ fn badges(model: &Model) -> Vec<Span<'static>> {
         badges.push(Span::styled(" READ-ONLY ", theme.header.patch(theme.warn)));
     }
     badges
+}
+
+/// An operator can stage a change for another organisation, as with `--org` after `!`.
+fn other_staged_orgs(model: &Model) -> BTreeSet<&OrgCode> {
+    let orgs = model.stage.edits.iter().filter_map(|staged| staged.command.org());
+    orgs.filter(|org| model.org.as_ref() != Some(*org) && *org != reserved_org()).collect()
 }
 
 /// Names the profile and, if that differs, the environment. Both are cut to leave room for the org.

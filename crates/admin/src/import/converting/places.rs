@@ -4,19 +4,20 @@
 use std::collections::{BTreeMap, HashMap};
 
 use bailiwick_policy::command::{Command, ConceptRow, Field, PutMode, StoreRow, ZoneRow};
-use bailiwick_policy::ids::{OrgCode, StoreCode};
+use bailiwick_policy::ids::{OrgCode, StoreCode, ZoneCode};
 use bailiwick_policy::impact::counted;
 use bailiwick_policy::limits::CODE_CHARS_MAX;
 use bailiwick_policy::name::{Name, abbreviate, fold, search_form, slug};
 use bailiwick_policy::outcome::RejectionCode;
 use bailiwick_policy::report::list::{Item, List};
+use itertools::Itertools;
 
 use super::names;
 use super::notes::list_users;
 use super::parsed::{ParsedFile, Rows};
 use crate::backend::{CallError, Reader};
 use crate::import::error::{RowError, RowErrorCode};
-use crate::import::reading::table::Table;
+use crate::import::reading::table::{Record, Table};
 use crate::import::recognising::layout::PlaceOptions;
 use crate::import::recognising::syntax::OptionSyntax;
 use crate::import::spelling::did_you_mean;
@@ -49,12 +50,29 @@ pub(super) fn code_for(name: &str) -> String {
     code
 }
 
-/// Gives each record without a code one from its name.
+/// Gives each record without a code one from its name. Namesakes in different zones, or under
+/// different parents, get that in their codes too.
 pub(super) fn derive_codes(table: &mut Table) {
-    let blank = table.records.iter().filter(|record| table.cell(record, "code").is_empty());
-    let named = blank.map(|record| (record.line, table.cell(record, "name")));
-    let codes = named.filter(|(_, name)| !name.is_empty()).map(|(line, it)| (line, code_for(it)));
-    table.derived_codes = codes.collect();
+    let area_column = if table.index_of("zone").is_some() { "zone" } else { "parent" };
+    let area_of = |record| table.cell(record, area_column);
+
+    let mut by_code: HashMap<String, Vec<&Record>> = HashMap::new();
+    for record in &table.records {
+        let name = table.cell(record, "name");
+        if table.cell(record, "code").is_empty() && !name.is_empty() {
+            by_code.entry(code_for(name)).or_default().push(record);
+        }
+    }
+
+    let mut codes = HashMap::new();
+    for (code, records) in by_code {
+        let is_one_area = records.iter().map(|record| fold(area_of(*record))).all_equal();
+        for record in records {
+            let qualified = || code_for(&format!("{code} {}", area_of(record)));
+            codes.insert(record.line, if is_one_area { code.clone() } else { qualified() });
+        }
+    }
+    table.derived_codes = codes;
 }
 
 impl Places {
@@ -159,6 +177,8 @@ struct Known {
     names: BTreeMap<String, Name>,
     /// By folded name.
     codes: HashMap<String, Vec<String>>,
+    /// The zones of stores, by the stores' codes.
+    zones: HashMap<String, ZoneCode>,
 }
 
 impl Known {
@@ -168,7 +188,10 @@ impl Known {
             match item {
                 Item::Zone { zone, .. } => known.add(zone.code.as_str(), &zone.name),
                 Item::Concept { concept, .. } => known.add(concept.code.as_str(), &concept.name),
-                Item::Store { store, .. } => known.add(store.code.as_str(), &store.name),
+                Item::Store { store, .. } => {
+                    known.add(store.code.as_str(), &store.name);
+                    known.zones.extend(store.zone.clone().map(|it| (store.code.to_string(), it)));
+                }
                 _other => {}
             }
         }
@@ -201,7 +224,17 @@ impl Known {
 
     /// Checks that a code that was made from a name neither takes over another place, nor
     /// duplicates one.
-    fn check_derived(&self, code: &str, name: &str) -> Result<(), String> {
+    fn check_derived(&self, code: &str, name: &str, zone: Option<&ZoneCode>) -> Result<(), String> {
+        if let Some(stored) = self.zones.get(code)
+            && zone.is_some_and(|zone| zone != stored)
+        {
+            return Err(format!(
+                "`{}` gives the code of store `{code}` in zone `{stored}`: write that code in the \
+                 file to move the store, or another for a new one",
+                abbreviate(name)
+            ));
+        }
+
         match (self.names.get(code), self.named(name).first()) {
             (Some(other), _) if search_form(other.as_str()) != search_form(name) => Err(format!(
                 "`{}` gives the code `{code}`, which `{other}` has: write a code in the file",
@@ -234,22 +267,25 @@ pub(super) async fn resolve(
         }
     };
 
-    if !file.places.derived_codes.is_empty() {
-        check_derived_codes(&Known::read(reader, org, own_list).await?, file);
-    }
     for &(column, tree) in columns {
         if file.places.cells.keys().any(|(other, _)| *other == column) {
             resolve_column(Known::read(reader, org, tree.list()).await?, column, tree, file);
             check_created(reader, org, tree, file).await?;
         }
     }
+    if !file.places.derived_codes.is_empty() {
+        check_derived_codes(&Known::read(reader, org, own_list).await?, file);
+    }
     Ok(())
 }
 
 fn check_derived_codes(known: &Known, file: &mut ParsedFile) {
-    for ((_, name), line) in codes_and_names(&file.rows).into_iter().zip(&file.lines) {
+    let stores = if let Rows::Stores(stores) = &file.rows { stores.as_slice() } else { &[] };
+    let rows = codes_and_names(&file.rows).into_iter().zip(&file.lines);
+    for (row, ((_, name), line)) in rows.enumerate() {
+        let zone = stores.get(row).and_then(|store| store.zone.value());
         if let (Some(code), Some(name)) = (file.places.derived_codes.get(line), name)
-            && let Err(message) = known.check_derived(code, name.as_str())
+            && let Err(message) = known.check_derived(code, name.as_str(), zone)
         {
             file.errors.push(RowError::new(*line, "code", RowErrorCode::InvalidValue, message));
         }

@@ -13,7 +13,7 @@ use itertools::{Itertools, iproduct};
 use super::marks::{self, Marks};
 use super::options::{Axis, EmptyRows, MatrixOptions, Question};
 use super::quote_all;
-use super::shape::Shape;
+use super::shape::{Shape, parse_class};
 use crate::cell;
 use crate::import::error::{RowError, RowErrorCode};
 use crate::import::reading::table::grid::{Grid, GridRow};
@@ -388,7 +388,7 @@ impl<'a> Reader<'a> {
         if let Some(index) = shape.class {
             let invalid =
                 |message: String| self.error(row, index, RowErrorCode::InvalidValue, message);
-            heading.class = Some(self.required(row, index)?.parse().map_err(invalid)?);
+            heading.class = Some(parse_class(&self.required(row, index)?).map_err(invalid)?);
         }
         Ok(heading)
     }
@@ -416,7 +416,7 @@ impl<'a> Reader<'a> {
             latest_row = Some((&column.action, index));
 
             let text = row.cells.get(column.index).unwrap_or_default();
-            let cell = self.marks.read(text, row.line, &column.title);
+            let cell = self.marks.read(text, row.line, column);
             if let Some(target) = role.or(self.targets.get(position).copied()) {
                 self.store(row.line, index, target, cell)?;
             }

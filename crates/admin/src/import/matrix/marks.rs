@@ -5,10 +5,13 @@ use std::collections::HashMap;
 use bailiwick_policy::access::Levels;
 use bailiwick_policy::name::fold;
 use bailiwick_policy::permission::Actions;
-use bailiwick_policy::report::matrix::{Fraction, Mark};
+use bailiwick_policy::report::matrix::{CellValue, Fraction, Mark};
+use sha2::{Digest, Sha256};
 
 use super::options::{MatrixOptions, Question};
+use super::shape::MarkColumn;
 use crate::cell;
+use crate::results::matrix::Value;
 
 /// Marks that are understood only as the whole text of a cell.
 const PHRASES: [(Mark, &str); 4] = [
@@ -95,7 +98,8 @@ pub(super) fn combine(one: Mark, other: Mark) -> Option<Mark> {
 
 /// Reads `CRUD`, `RU` or `VCE`.
 fn from_initials(text: &str) -> Option<Mark> {
-    if text.len() < 2 || !text.contains(['r', 'v']) {
+    // `RD` also abbreviates "read".
+    if text.len() < 2 || text == "rd" || !text.contains(['r', 'v']) {
         return None;
     }
 
@@ -104,6 +108,17 @@ fn from_initials(text: &str) -> Option<Mark> {
         let action = |c: char| remaining.find(|(initial, _)| *initial == c).map(|(_, it)| *it);
         text.chars().map(action).collect::<Option<Actions>>().map(Mark::Actions)
     })
+}
+
+/// The mark that an unedited export has for a cell in the row with this ID.
+pub fn exported_mark(value: CellValue, row: &str) -> Option<Mark> {
+    interpret_exported(&Value::from(value).describe(row))
+}
+
+/// The meaning of any cell of an export.
+fn interpret_exported(text: &str) -> Option<Mark> {
+    let mark = interpret_export(text).or_else(|| interpret(text))?;
+    Some(if mark == Mark::Nothing && !text.is_empty() { Mark::Denied } else { mark })
 }
 
 /// Reads the notations that only an export has.
@@ -124,7 +139,8 @@ fn interpret_export(text: &str) -> Option<Mark> {
                 && !source.contains(" through ")
         };
         return Some(if text.split("; ").any(is_own) {
-            Mark::Conditional
+            let hash = Sha256::digest(text);
+            Mark::Conditional(hash.first_chunk().copied().map_or(0, u64::from_be_bytes))
         } else if text.starts_with("yes") {
             Mark::Yes
         } else {
@@ -195,11 +211,11 @@ impl<'a> Marks<'a> {
     }
 
     /// The position of a cell's mark in the palette, or 0 if it is unknown or skipped.
-    pub fn read(&mut self, text: &'a str, line: u64, column: &'a str) -> u32 {
+    pub fn read(&mut self, text: &'a str, line: u64, column: &'a MarkColumn) -> u32 {
         let index = *self.indexes.entry(text).or_insert(self.seen.len());
         if let Some(seen) = self.seen.get_mut(index) {
             seen.cells += 1;
-            seen.is_in_one_column = seen.is_in_one_column && seen.first.1 == column;
+            seen.is_in_one_column = seen.is_in_one_column && seen.first.1 == column.title;
             return seen.cell;
         }
 
@@ -207,7 +223,7 @@ impl<'a> Marks<'a> {
         let given = self.options.meaning_of(&text);
         let mark = match given {
             Some(meaning) => interpret(meaning),
-            None if self.is_export => interpret_export(&text).or_else(|| interpret(&text)),
+            None if self.is_export => interpret_exported(&text),
             None => interpret(&text),
         };
         let cell = mark.map_or(0, |mark| self.position(mark));
@@ -215,9 +231,9 @@ impl<'a> Marks<'a> {
             text,
             cell,
             is_answered: given.is_some(),
-            first: (line, column),
+            first: (line, &column.title),
             cells: 1,
-            is_in_one_column: true,
+            is_in_one_column: column.is_text,
         });
         cell
     }
@@ -237,13 +253,16 @@ impl<'a> Marks<'a> {
 
     /// Asks about the unknown marks, and about those that the rest of the sheet puts in doubt.
     pub fn questions(&self) -> Vec<Question> {
-        let grants_nothing = self.palette.iter().all(|mark| *mark == Mark::Nothing);
+        let grants_nothing =
+            self.palette.iter().all(|it| matches!(it, Mark::Nothing | Mark::Denied));
         let is_grade = |seen: &Seen<'_>| seen.text.parse::<u8>().is_ok_and(|number| number > 1);
         let has_grades = self.seen.iter().any(is_grade);
         let is_open = |seen: &&Seen<'_>| match seen.text.as_str() {
             _ if seen.is_answered => false,
             "✗" | "✘" => grants_nothing,
             "1" => has_grades,
+            // Teams also write this for what needs somebody's approval.
+            text if !self.is_export && fold(text).contains("approval") => true,
             _ => seen.cell == 0,
         };
 

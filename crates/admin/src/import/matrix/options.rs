@@ -63,7 +63,7 @@ pub enum Question {
         line: u64,
         column: String,
         cells: u64,
-        /// If so, that column may be a description.
+        /// Whether only one column has it, and no known mark. That may be a description.
         is_in_one_column: bool,
     },
     /// The meaning of rows without marks.

@@ -54,6 +54,8 @@ pub(super) struct MarkColumn {
     pub heading: FileHeading,
     /// The only action that its marks are about, or else empty.
     pub action: String,
+    /// Whether it has no known mark, so that it may be a description.
+    pub is_text: bool,
 }
 
 /// A column, with a sample of its values.
@@ -125,6 +127,7 @@ impl Shape {
     ) -> Result<Self, String> {
         settle_roles(columns);
         settle_levels(columns);
+        check_limits(columns, layout)?;
         let role = find(columns, Field::Role);
         let recognised = most_specific(columns, None);
 
@@ -186,20 +189,20 @@ impl Shape {
                 title: column.title.clone(),
                 heading: FileHeading { line, name: column.title.clone(), ..FileHeading::default() },
                 action: if is_action { column.title.clone() } else { String::new() },
+                is_text: column.is_text(),
             });
         }
 
         let ticks = self.marks.iter().filter(|column| is_tick(&column.title)).count();
-        if self.role.is_none()
-            && (self.marks.is_empty() || (!is_export && ticks * 2 > self.marks.len()))
-        {
+        let lacks_roles = self.marks.is_empty() || ticks * 2 > self.marks.len();
+        if self.role.is_none() && !is_export && lacks_roles {
             return Err("no header names roles: expected a grid of permissions and roles, or a \
                         row for each grant with headers such as `role` and `permission`"
                 .to_owned());
         }
 
         if let Some(groups) = header.groups.filter(|_| self.role.is_none()) {
-            apply_groups(&mut self.marks, groups);
+            apply_groups(&mut self.marks, groups)?;
         }
         Ok(())
     }
@@ -260,20 +263,23 @@ impl Column<'_> {
     /// The field that the header names, unless the values show that it names a role or a
     /// permission, as `Reports` may.
     fn recognise(&self) -> Option<Field> {
-        let is_class = |value: &&str| value.parse::<Class>().is_ok();
+        let is_class =
+            |value: &&str| letters(value).starts_with("config") || parse_class(value).is_ok();
         match Field::of(&self.title)? {
-            field @ (Field::Level | Field::Flag) => Some(field),
+            field @ (Field::Level | Field::Flag | Field::Permission) => Some(field),
             _ if self.values.is_empty() => Some(Field::Description),
-            field @ (Field::Permission | Field::Action) => Some(field),
-            _ if self.has_marks()
-                && self.values.iter().all(|it| it.parse::<u64>().is_err() || is_tick(it)) =>
-            {
-                None
-            }
+            Field::Action => Some(Field::Action),
+            _ if self.has_marks() => None,
+            Field::User if self.is_numeric() => Some(Field::Description),
             Field::Class if !self.values.iter().any(is_class) => Some(Field::Description),
             field => Some(field),
         }
     }
+}
+
+/// Reads `Config` or `Config API`.
+pub(super) fn parse_class(text: &str) -> Result<Class, String> {
+    text.trim_end_matches(" API").parse()
 }
 
 fn sample_columns<'a>(
@@ -342,15 +348,22 @@ fn apply_options(
     Ok(())
 }
 
-/// Decides whether `Group` holds roles, and whether `Area` beside them holds what is granted.
+/// Decides which of columns such as `Group`, `User` and `Scope` hold grants, and which are granted.
 fn settle_roles(columns: &mut [Column<'_>]) {
     let unclaimed = columns.iter().filter(|it| it.has_unclaimed_marks()).collect_vec();
     let is_grid = !unclaimed.is_empty() && !unclaimed.iter().any(|it| is_action(&it.title));
     let has_role = find(columns, Field::Role).is_some();
     let most_specific = most_specific(columns, None).map(|(_, field)| field);
+    let is_named = most_specific > Some(Field::Module) || find(columns, Field::Action).is_some();
+    let assigns_roles = find(columns, Field::User).is_some() && !is_grid && most_specific.is_none();
 
     for column in columns {
         column.field = match column.field {
+            Some(Field::Scope) if is_named => Some(Field::Limit),
+            Some(Field::Scope) => Some(Field::Resource),
+            Some(Field::Role | Field::Group) if assigns_roles => Some(Field::Permission),
+            Some(Field::User) if has_role && !assigns_roles => Some(Field::Limit),
+            Some(Field::User) => Some(Field::Role),
             Some(Field::Group) if has_role => Some(Field::Description),
             Some(Field::Group) if is_grid && most_specific.is_some() => Some(Field::Area),
             Some(Field::Group) => Some(Field::Role),
@@ -371,10 +384,17 @@ fn settle_levels(columns: &mut [Column<'_>]) {
     let has_other_marks = columns
         .iter()
         .any(|it| it.has_unclaimed_marks() || (it.field == Some(Field::Level) && it.has_ticks()));
+    let mut grid_values =
+        columns.iter().filter(|it| it.has_unclaimed_marks()).flat_map(|it| &it.values);
+    let is_grid_of_levels = !is_list && grid_values.any(|value| is_action(value));
 
     for column in columns {
         let is_all_marks = column.marks == column.values.len() || column.ticks > 0;
         column.field = match column.field {
+            // A role such as `Operations`, or a resource such as `Tasks`.
+            Some(Field::Permission | Field::Action) if is_grid_of_levels && column.has_marks() => {
+                None
+            }
             Some(Field::Permission | Field::Action) if column.has_ticks() => {
                 is_list.then_some(Field::Level)
             }
@@ -425,6 +445,19 @@ fn name_leading_columns(columns: &mut [Column<'_>]) {
     }
 }
 
+/// Refuses a column without which the rows would grant more than they say.
+fn check_limits(columns: &[Column<'_>], layout: &Layout) -> Result<(), String> {
+    let Some(column) = columns.iter().find(|it| it.field == Some(Field::Limit)) else {
+        return Ok(());
+    };
+    Err(format!(
+        "column `{}` may limit what a row grants, which a matrix cannot do: remove the rows with \
+         limits, and add {}",
+        abbreviate(&column.title),
+        layout.syntax.option("ignore", &column.title)
+    ))
+}
+
 /// In a list of grants, refuses a column that may say whether or how far a row grants.
 fn check_list(columns: &mut [Column<'_>], layout: &Layout) -> Result<(), String> {
     let has_actions = columns.iter().any(|it| it.field.is_none() && is_action(&it.title));
@@ -439,7 +472,7 @@ fn check_list(columns: &mut [Column<'_>], layout: &Layout) -> Result<(), String>
             is_unknown && !has_actions && level.is_none() && column.is_text() && !column.is_prose()
         };
 
-        if is_doubtful {
+        if is_doubtful || column.field == Some(Field::Status) {
             let title = &column.title;
             return Err(format!(
                 "column `{}` may say what a row grants: if so, add {}, and otherwise {}",
@@ -456,20 +489,31 @@ fn check_list(columns: &mut [Column<'_>], layout: &Layout) -> Result<(), String>
 }
 
 /// Reads the upper row of a header: roles above actions, actions above roles, or groups.
-fn apply_groups(columns: &mut [MarkColumn], groups: &GridRow) {
-    let has_actions = columns.iter().any(|column| is_action(&column.title));
+fn apply_groups(columns: &mut [MarkColumn], groups: &GridRow) -> Result<(), String> {
+    // One role may have a name such as `Read only`.
+    let actions = columns.iter().map(|it| &it.title).filter(|it| is_action(it)).collect_vec();
+    let has_actions = actions.len() * 2 >= columns.len() || !actions.iter().all_unique();
     let groups_are_actions = columns.iter().any(|column| is_action(groups.text(column.index)));
     let repeated = Vec::from_iter(columns.iter().map(|it| it.title.clone()).duplicates());
 
     let mut group = String::new();
-    for MarkColumn { index, title, heading, action } in columns {
+    for MarkColumn { index, title, heading, action, .. } in columns {
         if !groups.text(*index).is_empty() {
             group = plain(groups.text(*index));
         }
 
+        if group.is_empty() && has_actions && is_action(title) {
+            let cell = cell_name(groups.line, *index);
+            return Err(format!(
+                "the action `{}` has no name above it: fill in cell {cell}",
+                abbreviate(title)
+            ));
+        }
         if group.is_empty() || group == *title {
             continue;
-        } else if has_actions {
+        }
+
+        if has_actions {
             heading.name = group.clone();
             *action = title.clone();
         } else if groups_are_actions {
@@ -480,6 +524,7 @@ fn apply_groups(columns: &mut [MarkColumn], groups: &GridRow) {
             heading.parent = group.clone();
         }
     }
+    Ok(())
 }
 
 /// The first column of a field. A name is preferred to an ID beside it.

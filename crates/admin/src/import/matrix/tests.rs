@@ -32,11 +32,12 @@ fn attempt(
 fn render(file: &MatrixFile) -> Vec<String> {
     let cell = |(column, mark): (usize, Mark)| {
         let mark = match mark {
-            Mark::Nothing => "-".to_owned(),
+            Mark::Nothing | Mark::Denied => "-".to_owned(),
             Mark::Levels(levels) => levels.to_string(),
             Mark::Actions(actions) => actions.to_string(),
             Mark::Narrowed(levels, part) => format!("{levels}/{}", part.map_or(0, |it| it.count)),
-            Mark::Yes | Mark::All | Mark::Implied | Mark::Conditional => format!("{mark:?}"),
+            Mark::Conditional(_) => "Conditional".to_owned(),
+            Mark::Yes | Mark::All | Mark::Implied => format!("{mark:?}"),
         };
         format!("{}={mark}", file.columns[column].name)
     };
@@ -132,6 +133,22 @@ fn a_grid_is_read_either_way_round() {
 }
 
 #[test]
+fn names_that_resemble_headers_or_actions_stay_names() {
+    assert_eq!(
+        rows("Screen,Operations,Audit\nOrders,R,W\n"),
+        ["Orders: Operations=Read Audit=Write"]
+    );
+    assert_eq!(
+        rows("Role,Tasks,Orders\nClerk,R,W\n"),
+        ["Tasks: Clerk=Read", "Orders: Clerk=Write"]
+    );
+    assert_eq!(
+        rows(",Stores,,Office\nTask,Clerk,Read only,Buyer\nRefund,Y,N,N\n"),
+        ["Refund: Clerk=Yes Read only=- Buyer=-"]
+    );
+}
+
+#[test]
 fn a_list_mentions_only_its_rows() {
     assert_eq!(
         rows("Role,Screen,Level\nClerk,Orders,Read\nClerk,Orders,Write\nAdmin,Stock,None\n"),
@@ -154,6 +171,7 @@ fn a_list_mentions_only_its_rows() {
             "Stock.Export: Clerk=-"
         ]
     );
+    assert_eq!(rows("User,Permission set\nAda,Returns\n"), ["Returns: Ada=Yes"]);
     assert_eq!(rows("role,route,permission\nClerk,/users,deny\n"), ["/users: Clerk=-"]);
 }
 
@@ -212,6 +230,14 @@ fn contradictions_and_broken_rows_are_refused() {
         ("Role,Task,Allowed\nClerk,Refund,Y\nClerk,Refund,N\n", "different marks for `Clerk`"),
         ("Task,Clerk,Admin\nRefund,Y,Y\nVoid,Y", "3: row: the row has 2 cells"),
         ("Task,Clerk,,Admin\nRefund,Y,Y,Y\n", "no header: fill in cell C1"),
+        ("Module,,Clerk,\n,Edit,View,Edit\nOrders,Y,Y,Y\n", "`Edit` has no name above it"),
+        ("Role,Permission,Status\nClerk,a.read,Revoked\n", "`Status` may say what a row grants"),
+        ("Resource,Scope,Clerk\nOrders,own store,RW\n", "`Scope` may limit what a row grants"),
+        ("User,Store,Returns\nKit,lon01,Y\n", "`Store` may limit what a row grants"),
+        ("Resource,Class,Clerk\nOrders,Configuration,RW\n", "invalid class"),
+        ("Task,Clerk\nRefund,Yes - approval\n", "What does `Yes - approval` mean"),
+        ("Task,Clerk\nRefund,RD\n", "What does `RD` mean"),
+        ("Role,System,Entitlement\nClerk,ERP,\n", "has no rows below its header"),
         ("Task,Clerk\nRefund,Y\n,Y\n", "3: Task: the cell is blank"),
         ("Refund,Y,N\nVoid,N,Y\n", "no header names roles"),
         ("| Task | Clerk |\n|---|---|\n| Refund | Y |\n", "a CSV, xlsx, xls or ods file"),

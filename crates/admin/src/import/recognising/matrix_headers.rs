@@ -17,6 +17,14 @@ pub(crate) enum Field {
     Role,
     /// A group of people or of permissions.
     Group,
+    /// A person, who holds roles or permission sets.
+    User,
+    /// What is granted, or else how far.
+    Scope,
+    /// A place, a period or a condition, which a cell cannot express.
+    Limit,
+    /// A description, which in a list may say that a row is revoked.
+    Status,
     Action,
     /// The mark of a row that is one grant.
     Level,
@@ -28,13 +36,13 @@ pub(crate) enum Field {
 }
 
 /// The headers of each field: in the singular, and without case, spaces and punctuation.
-const HEADERS: [(Field, &str); 12] = [
+const HEADERS: [(Field, &str); 16] = [
     (Field::Area, "area category section system domain application app functionalarea"),
     (Field::Module, "module parent"),
     (
         Field::Resource,
         "resource submodule screen page menu object entity table doctype feature route endpoint \
-         path url scope",
+         path url",
     ),
     (
         Field::Permission,
@@ -47,12 +55,16 @@ const HEADERS: [(Field, &str); 12] = [
          permissionset accesscontrol",
     ),
     (Field::Group, "group usergroup"),
+    (Field::User, "user email"),
+    (Field::Scope, "scope"),
+    (Field::Limit, "place store zone site location branch until expires expiry condition"),
+    (Field::Status, "status state type"),
     (Field::Action, "action allowedaction operation verb"),
     (
         Field::Level,
         "level access accesslevel accesstype permissionlevel granted allowed effect enabled active",
     ),
-    (Field::Class, "class"),
+    (Field::Class, "class api apiclass"),
     (Field::Method, "method httpmethod"),
     (
         Field::Flag,
@@ -61,7 +73,7 @@ const HEADERS: [(Field, &str); 12] = [
     ),
     (
         Field::Description,
-        "description note comment remark detail label type risk risklevel sensitivity status \
+        "description note comment remark detail label risk risklevel sensitivity \
          justification reference id no number",
     ),
 ];

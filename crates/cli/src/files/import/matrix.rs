@@ -170,7 +170,6 @@ async fn choices_from_flags(
             skip_unknown: args.skip_unknown,
             conflicts: args.conflicts,
             exported_at,
-            ..MatrixAnswers::default()
         },
     })
 }

@@ -38,6 +38,11 @@ pub(crate) enum ImportResult {
 }
 
 impl ImportResult {
+    /// Whether the import is complete, and had something to send.
+    pub fn has_sent_batches(&self) -> bool {
+        matches!(self, Self::Completed(completed) if completed.batches > 0)
+    }
+
     fn inner(&self) -> &dyn Render {
         match self {
             Self::Invalid(result) => result,

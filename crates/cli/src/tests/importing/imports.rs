@@ -83,7 +83,7 @@ fn ag_40_the_file_of_faults_is_empty_once_the_list_has_none() {
         (seen.exit, std::fs::read_to_string(&errors).expect("written"))
     };
     for flag in [" --dry-run", ""] {
-        let (exit, faults) = import("code,name\nS1,Store\n", flag);
+        let (exit, faults) = import("code,name\ns 1,Store\n", flag);
         assert!(exit == Exit::Failed && faults.contains(":2: code: "), "{faults}");
         assert_eq!(import(&stores(1), flag), (Exit::Done, String::new()));
     }

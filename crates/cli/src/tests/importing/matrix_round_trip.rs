@@ -234,22 +234,30 @@ impl<'a> World<'a> {
             done(&fake, &line.replace("{name}", &quote(name)));
         }
 
-        let matrix = done(&fake, &format!("policy matrix {} --json", subject.sheets[0].1)).json();
+        let mut world = Self { subject, case, fake, columns: Vec::new() };
+        world.find_columns();
+        for cell in (0..COLUMNS * ROWS).filter(|cell| !world.value(*cell).is_empty()) {
+            let limits = if cell.is_multiple_of(2) { subject.limits } else { "" };
+            let flags = format!("{limits} {}", world.narrowing(cell));
+            done(&world.fake, &format!("{} {flags}", world.command(cell, world.value(cell))));
+        }
+
+        // The order of the columns may depend on their grants.
+        world.find_columns();
+        world
+    }
+
+    fn find_columns(&mut self) {
+        let (_, arguments) = self.subject.sheets[0];
+        let matrix = done(&self.fake, &format!("policy matrix {arguments} --json")).json();
+
         let all = matrix["columns"].as_array().unwrap();
         let find = |(index, name): (usize, &&str)| {
             let is_it = |it: &Value| it["name"] == *name || it["id"] == format!("c{index}");
             let position = all.iter().position(is_it).expect("the column");
             (all[position]["id"].as_str().unwrap().to_owned(), position)
         };
-        let columns = case.names.iter().enumerate().map(find).collect();
-
-        let world = Self { subject, case, fake, columns };
-        for cell in (0..COLUMNS * ROWS).filter(|cell| !world.value(*cell).is_empty()) {
-            let limits = if cell.is_multiple_of(2) { subject.limits } else { "" };
-            let flags = format!("{limits} {}", world.narrowing(cell));
-            done(&world.fake, &format!("{} {flags}", world.command(cell, world.value(cell))));
-        }
-        world
+        self.columns = self.case.names.iter().enumerate().map(find).collect();
     }
 
     fn has_endpoints(&self) -> bool {
@@ -464,7 +472,7 @@ fn check(subject: &Subject, count: u32) {
 
 #[test]
 fn access_groups() {
-    check(&GROUPS, 4);
+    check(&GROUPS, 6);
 }
 
 #[test]
@@ -479,12 +487,12 @@ fn access_controls() {
 
 #[test]
 fn roles() {
-    check(&ROLES, 1);
+    check(&ROLES, 2);
 }
 
 #[test]
 fn assignments() {
     for subject in [USERS, USER_GROUPS, APPLICATIONS] {
-        check(&subject, 1);
+        check(&subject, 2);
     }
 }

@@ -33,6 +33,16 @@ fn ag_38_a_code_with_capitals_is_the_same_store_by_every_route() {
 }
 
 #[test]
+fn ag_38_a_condition_cannot_exclude_a_store_in_capitals() {
+    let fake = Fake::acme();
+    let policy = "user-groups:\n  staff: {name: Staff}\nrules:\n  gift:\n    group: staff\n    \
+                  allow: gift/give\n    if: ['resource.place != \"store:YRK01\"']\n";
+    let policy = file(&fake, "policy.yaml", policy);
+
+    assert_has(&run(&fake, &format!("policy apply {policy}")).stderr, "write `store:yrk01`");
+}
+
+#[test]
 fn ag_40_a_zone_is_found_by_its_code_or_else_by_its_only_name() {
     let fake = Fake::acme();
     let zones = "code,name,parent\nhl,Highlands and Islands,\nsk,Isle of Skye,highlands and islands\n\
@@ -69,14 +79,26 @@ fn ag_40_missing_codes_and_places_are_made_on_request_and_only_once() {
 }
 
 #[test]
+fn ag_40_namesakes_in_different_zones_get_different_codes() {
+    let fake = Fake::acme();
+    let text = "name,zone\nPerth,Scotland\nPerth,Western Australia\nOban,Scotland\n";
+    imported(&fake, "stores --code-from-name --create-zones", text);
+
+    for code in ["perth-scotland", "perth-western-australia", "oban"] {
+        done(&fake, &format!("store show {code}"));
+    }
+}
+
+#[test]
 fn ag_40_what_is_made_up_neither_replaces_nor_duplicates_a_place() {
     let fake = Fake::acme();
     imported(&fake, "zones", "code,name\nfar-west,Land's End\n007,Bond\n");
-    imported(&fake, "stores", "code,name\nbath,Bath Spa\n");
+    imported(&fake, "stores", "code,name,zone\nbath,Bath Spa,\nhope,Hope,007\n");
 
     for (row, error) in [
         ("Bath,", "gives the code `bath`, which `Bath Spa` has"),
         ("Bath Spa,", "`bath` already has the name `Bath Spa`"),
+        ("Hope,far-west", "gives the code of store `hope` in zone `007`"),
         ("Ely,Far West", "would get the code `far-west`, which `Land's End` has"),
         ("Ely,7", "new zone `7` resembles the existing `007`"),
         ("St Ives,\nSt. Ives,", "duplicate `st-ives`"),

@@ -34,8 +34,20 @@ impl Properties {
         }
     }
 
+    /// The value of a resource's property. Conditions must see the same store code as the decision.
+    pub fn resource_text(name: &str, text: Arc<str>) -> Value {
+        let place = (name == Self::PLACE).then_some(&*text);
+        let lowered = place.and_then(crate::ids::with_lower_case_store);
+        Value::Text(lowered.map_or(text, Arc::from))
+    }
+
     /// Sets a property, and returns its previous value.
     pub fn insert(&mut self, Property { of, name }: Property, value: Value) -> Option<Value> {
+        let value = match value {
+            Value::Text(text) if of == Source::Resource => Self::resource_text(&name, text),
+            other => other,
+        };
+
         let PropertyMap(map) = match of {
             Source::Resource => &mut self.resource,
             Source::Action => &mut self.action,

@@ -88,7 +88,10 @@ pub enum Mark {
     /// An export's `implied through …`: the cell has no grant of its own.
     Implied,
     /// An export's `yes at store:north-7` or `assigned until …`: an assignment with limits.
-    Conditional,
+    /// The number is a hash of its text, by which an edit of the conditions is noticed.
+    Conditional(u64),
+    /// A `no` that someone typed into an export, which itself leaves such cells blank.
+    Denied,
 }
 
 impl MatrixFile {

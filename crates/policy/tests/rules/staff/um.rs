@@ -455,7 +455,7 @@ fn um_14_names_follow_ag_9_and_ids_are_never_given_again() {
         "a standard set's"
     );
     world.ok(create_set("Späte Schicht!", &[]));
-    assert!(world.acme_state().sets.keys().any(|id| id.as_str() == "sp-te-schicht"));
+    assert!(world.acme_state().sets.keys().any(|id| id.as_str() == "spate-schicht"));
     world.ok(create_set("Gone", &[]));
     world.ok(remove(set_id("gone")));
     world.ok(create_set("Gone", &[]));

@@ -121,14 +121,22 @@ impl Document {
     /// Makes the rules name the destination's user groups, and only places that it has. A copy that
     /// loses a place then differs from its original.
     fn fit_rules(&mut self, state: &State, org: &OrgState) -> Result<(), SelectionError> {
+        let mut group_ids = BTreeMap::new();
+        for (source, part) in take(&mut self.user_groups) {
+            let id =
+                counterpart(state, org, USER_GROUP, &source, &part.name).unwrap_or_else(|| {
+                    let id = unused_id(state, org, USER_GROUP, &source);
+                    self.user_groups.insert(id.clone(), part);
+                    id
+                });
+            group_ids.insert(source, id);
+        }
+
         for (id, part) in &mut self.rules {
             let Some(mut terms) = part.take().map(RuleTerms::from) else { continue };
 
-            if let Some(group) = self.user_groups.get(&terms.group)
-                && let Some(existing) =
-                    counterpart(state, org, USER_GROUP, &terms.group, &group.name)
-            {
-                terms.group = existing;
+            if let Some(group) = group_ids.get(&terms.group) {
+                terms.group = group.clone();
             }
 
             if !terms.at.is_empty() && !terms.at.iter().any(|place| place.is_known(org)) {
@@ -168,8 +176,6 @@ impl Document {
         self.entities.retain(|id, _| !org.entities.contains_key(id));
         self.action_tables.retain(|id, _| org.attachments.action_table(&org.org.org, id).is_none());
         self.modules.retain(|id, _| org.offered(platform, id.as_str()).is_none());
-        self.user_groups
-            .retain(|id, it| counterpart(state, org, USER_GROUP, id, &it.name).is_none());
     }
 
     /// Changes the cells that would permit other endpoints than those of the original. Returns a
@@ -192,9 +198,8 @@ impl Document {
 
             if !changed.is_empty() {
                 warnings.push(format!(
-                    "organisation `{}` has other endpoints in these cells, so {} is narrowed to \
-                     those that the original grants: {}",
-                    org.org.org,
+                    "the destination has other endpoints in these cells, so {} is narrowed to those \
+                     that the original grants: {}",
                     copy.title,
                     listed(&changed)
                 ));
@@ -233,7 +238,7 @@ impl Ids<'_> {
                 )));
             }
 
-            let id = existing.unwrap_or_else(|| source.clone());
+            let id = existing.unwrap_or_else(|| unused_id(state, org, kind.as_str(), &source));
             if section.insert(id.clone(), part).is_some() {
                 return Err(SelectionError::Invalid(format!(
                     "{title} and another selected object would both replace `{id}`: rename one"
@@ -261,6 +266,24 @@ fn counterpart<K: Display + FromStr>(
     let id = id.to_string();
     let by_id = || find_bundle(state, org, kind, &id).filter(|found| *found == id);
     find_bundle(state, org, kind, name.as_str()).or_else(by_id)?.parse().ok()
+}
+
+/// The ID of a new object. It gets a number if the destination has removed an object with this ID.
+fn unused_id<K: Clone + Display + FromStr>(
+    state: &State,
+    org: &OrgState,
+    kind: &'static str,
+    id: &K,
+) -> K {
+    let is_retired = |id: &K| org.retired.contains_key(format!("{kind}:{id}").as_str());
+    if !is_retired(id) {
+        return id.clone();
+    }
+
+    let is_free =
+        |id: &K| !is_retired(id) && find_bundle(state, org, kind, &id.to_string()).is_none();
+    let mut numbered = (2_u32..).map_while(|number| format!("{id}-{number}").parse::<K>().ok());
+    numbered.find(is_free).unwrap_or_else(|| id.clone())
 }
 
 /// The state and the organisation after some changes, with the rules as they are written.
@@ -342,17 +365,20 @@ fn replacement(org: &OrgState, copy: &CopiedObject, changes: &[Delta]) -> Option
 
     let name = shown_name(&replaced).map_or(copy.id.name.as_str(), Name::as_str);
     let replaced = copy.id.kind.named(name).describe();
-    Some(format!("the copy replaces {replaced} of organisation `{}`", org.org.org))
+    Some(format!("the copy replaces {replaced} at the destination"))
 }
 
 /// Warns of new endpoints that fall into the cells of other access groups. A preview counts only
-/// the groups that are in use.
+/// the groups that are in use, and the planner warns only of new resources.
 fn shared_endpoints(org: &OrgState, changes: &[Delta]) -> Option<String> {
+    let has_resource =
+        |endpoint: &Endpoint| endpoint.resource.iter().any(|id| org.resources.contains_key(id));
+
     let mut endpoints = Vec::new();
     let mut groups = Vec::from_iter(org.groups.values().filter(|group| !group.wildcard));
     for change in changes {
         match &change.after {
-            Some(Object::Endpoint(endpoint)) => endpoints.push(endpoint),
+            Some(Object::Endpoint(endpoint)) if has_resource(endpoint) => endpoints.push(endpoint),
             Some(Object::Group(replaced)) => groups.retain(|group| group.id != replaced.id),
             _other => {}
         }

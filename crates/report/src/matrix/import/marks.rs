@@ -46,6 +46,7 @@ pub(super) fn read(
     row: &Row,
     offered: Value,
     action: Option<Value>,
+    separates_writes: bool,
 ) -> Result<Statement, &'static str> {
     let mentioned = action.unwrap_or_else(|| row.full_value());
     let has_parts = matches!(row, Row::Resource(..) | Row::Module(_));
@@ -54,17 +55,17 @@ pub(super) fn read(
         // This row is read from the resource's cell, in which only plain levels mean all endpoints.
         (Mark::Levels(_) | Mark::All, Row::AllEndpoints(..)) => Value::HELD,
         (_, Row::AllEndpoints(..)) => return Ok(Statement::default()),
-        (Mark::Nothing | Mark::Implied, _) => Value::NONE,
-        (Mark::Yes | Mark::All | Mark::Conditional, _) if action.is_some() || !has_parts => {
+        (Mark::Nothing | Mark::Denied | Mark::Implied, _) => Value::NONE,
+        (Mark::Yes | Mark::All | Mark::Conditional(_), _) if action.is_some() || !has_parts => {
             mentioned
         }
         (Mark::All, _) => offered,
         (Mark::Yes, _) if offered.0.is_power_of_two() => offered,
-        (Mark::Yes | Mark::Conditional, _) => {
+        (Mark::Yes | Mark::Conditional(_), _) => {
             return Err("the mark names no level or action: say which it stands for");
         }
         (Mark::Levels(levels) | Mark::Narrowed(levels, _), _) => from_levels(levels, row, offered)?,
-        (Mark::Actions(actions), _) => from_actions(actions, row)?,
+        (Mark::Actions(actions), _) => from_actions(actions, row, separates_writes)?,
     };
 
     if !mentioned.contains(granted) {
@@ -73,20 +74,26 @@ pub(super) fn read(
     Ok(Statement { mentioned, granted })
 }
 
-/// The levels or actions of a resource or a module that a word such as `View` names.
-pub(super) fn parse_action(word: &str, row: &Row, offered: Value) -> Option<Value> {
+/// The level or action that a word such as `View` names.
+pub(super) fn parse_action(word: &str) -> Option<Mark> {
     let word = match word.to_ascii_lowercase().as_str() {
         "add" => "create",
         "update" | "modify" => "edit",
         "remove" => "delete",
         _other => word,
     };
-    match (word.parse::<Level>(), word.parse::<Action>()) {
-        (Ok(Level::Read), _) => from_levels(Levels::R, row, offered).ok(),
-        (Ok(Level::Write), _) => from_levels(Levels::W, row, offered).ok(),
-        (_, Ok(action)) => from_actions(action.into(), row).ok(),
-        (Err(_), Err(_)) => None,
+    match word.parse::<Level>() {
+        Ok(Level::Read) => Some(Mark::Levels(Levels::R)),
+        Ok(Level::Write) => Some(Mark::Levels(Levels::W)),
+        Err(_) => word.parse::<Action>().ok().map(|action| Mark::Actions(action.into())),
     }
+}
+
+/// Whether a file tells creating or deleting from editing, so that `edit` cannot stand for Write.
+pub(super) fn separates_writes(file: &MatrixFile) -> bool {
+    let headings = file.rows.iter().filter_map(|row| parse_action(&row.heading.action));
+    let mut marks = file.marks.iter().copied().chain(headings);
+    marks.any(|mark| matches!(mark, Mark::Actions(it) if it.intersects(Actions::C | Actions::D)))
 }
 
 const YES_OR_NO: &str = "the row has no levels or actions: write `yes`, or leave the cell blank";
@@ -107,14 +114,19 @@ fn from_levels(levels: Levels, row: &Row, offered: Value) -> Result<Value, &'sta
     }
 }
 
-fn from_actions(actions: Actions, row: &Row) -> Result<Value, &'static str> {
+fn from_actions(
+    actions: Actions,
+    row: &Row,
+    separates_writes: bool,
+) -> Result<Value, &'static str> {
     let changing = actions - Actions::V;
+    let is_write = changing == WRITING || (changing == Actions::E && !separates_writes);
     match row {
         Row::Module(_) => Ok(actions.into()),
-        Row::Resource(..) if [Actions::empty(), Actions::E, WRITING].contains(&changing) => {
+        Row::Resource(..) if is_write || changing.is_empty() => {
             let mut levels = Levels::empty();
             levels.set(Levels::R, actions.contains(Actions::V));
-            levels.set(Levels::W, !changing.is_empty());
+            levels.set(Levels::W, is_write);
             Ok(levels.into())
         }
         Row::Resource(..) => Err("a resource has only Read and Write: write one or both"),

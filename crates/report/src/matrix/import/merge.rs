@@ -10,6 +10,7 @@ use bailiwick_model::access::Grant;
 use bailiwick_model::matrix_cells::{BundleKind, CellEdit, Column, Holder, Row, Value};
 use bailiwick_model::name::abbreviate;
 
+use super::ExportedMark;
 use super::findings::Findings;
 use super::marks::{self, Statement};
 use super::names::{bundle_kind, heading_kinds, without_notes};
@@ -26,7 +27,7 @@ use crate::matrix::{
 
 impl Table<'_, '_> {
     /// Records the edits and conflicts of every column.
-    pub fn merge(&self, findings: &mut Findings<'_>) {
+    pub fn merge(&self, exported_mark: ExportedMark, findings: &mut Findings<'_>) {
         let Some(present) = context_of(&self.grid.current) else { return };
         let exported = self.grid.earlier.as_ref().map_or(Some(present), context_of);
         let wanted = self.grid.want_rows(0..self.grid.rows().len());
@@ -39,6 +40,7 @@ impl Table<'_, '_> {
                 present: Version::new(Some(present), column),
                 exported: Version::new(exported, column),
                 baseline: findings.baseline(),
+                exported_mark,
                 wanted: &wanted,
                 shown: OnceCell::new(),
             };
@@ -107,6 +109,11 @@ impl Cell<'_> {
         matches!(self.row.row, Row::Endpoint(_))
     }
 
+    /// Whether the cell can have places and times.
+    fn is_assignment(&self) -> bool {
+        matches!(self.row.row, Row::Set(..) | Row::Control(_) | Row::Role(_))
+    }
+
     fn edit(&self) -> CellEdit {
         CellEdit { row: self.row.row.clone(), seen: Some(self.present), value: self.value() }
     }
@@ -119,6 +126,7 @@ struct ColumnMerge<'t, 'a> {
     /// The present version again, unless the baseline is a revision.
     exported: Version<'a>,
     baseline: Baseline,
+    exported_mark: ExportedMark,
     wanted: &'t WantedRows,
     /// The cells as the matrix shows them, which few comparisons need.
     shown: OnceCell<ColumnGrants<'a, 't>>,
@@ -132,7 +140,7 @@ impl<'t, 'a> ColumnMerge<'t, 'a> {
         for unit in &self.table.units {
             cells.clear();
             cells.extend(unit.rows.iter().filter_map(|row| self.read_cell(row, findings)));
-            cells.retain(|cell| self.check_row(cell, findings));
+            cells.retain(|it| self.check_row(it, findings) && self.check_conditions(it, findings));
             cleared = cleared.or_else(|| self.cleared_implication(&cells));
             edits.extend(self.merge_unit(unit, &cells, findings));
         }
@@ -160,7 +168,9 @@ impl<'t, 'a> ColumnMerge<'t, 'a> {
         for &(source, action) in &row.sources {
             let cells = self.column.sources.iter().filter_map(|&index| source.cells.get(index));
             for mark in cells.filter_map(|&cell| self.table.file.mark(cell)) {
-                let combined = marks::read(mark, &row.row, row.offered, action).and_then(|more| {
+                let more =
+                    marks::read(mark, &row.row, row.offered, action, self.table.separates_writes);
+                let combined = more.and_then(|more| {
                     statement.and(more).ok_or("the file gives the cell two values: keep one")
                 });
                 statement = combined.inspect_err(|why| self.reject(row, why, findings)).ok()?;
@@ -195,8 +205,7 @@ impl<'t, 'a> ColumnMerge<'t, 'a> {
         });
         let unexplained = new_narrowing.filter(|cell| !lists_endpoints(unit, cells, cell.mark));
         let is_literal = self.baseline == Baseline::Present || new_narrowing.is_some();
-        let listed =
-            Vec::from_iter(cells.iter().copied().filter(|it| is_literal || it.is_edited()));
+        let listed = if is_literal { cells.to_vec() } else { intended_cells(cells) };
         if (unexplained.is_none() && count_differences(&listed) == 0)
             || !self.check_column(findings)
         {
@@ -224,12 +233,54 @@ impl<'t, 'a> ColumnMerge<'t, 'a> {
     /// Whether a cell's row still exists. If not, an edit of the cell needs an answer.
     fn check_row(&self, cell: &Cell<'_>, findings: &mut Findings<'_>) -> bool {
         let rows = self.table.grid.rows();
+
+        // Built-in groups name resources that the catalogue lacks, but a new group cannot.
+        let entry = cell.row.index.and_then(|index| rows.current(index));
+        if self.column.index.is_none() && entry.is_some_and(|entry| entry.inactive) {
+            if cell.differs() {
+                findings.skip(&cell.row.label);
+            }
+            return false;
+        }
+
         let deleted = cell.row.index.filter(|&index| rows.current(index).is_none());
         let Some(entry) = deleted.and_then(|index| rows.earlier(index)) else { return true };
 
         if cell.is_edited() && cell.value().is_granted() {
             let can_create = entry.kind == HeadingKind::Scope;
             findings.add_unknown(deleted_name(&cell.row.label, entry.kind, can_create));
+        }
+        false
+    }
+
+    /// Whether a cell that stays held has the places and times of the export or of the present.
+    fn check_conditions(&self, cell: &Cell<'_>, findings: &mut Findings<'_>) -> bool {
+        let can_differ = matches!(cell.mark, Mark::Conditional(_))
+            || (cell.mark == Mark::Yes && cell.is_assignment());
+        if !can_differ
+            || !cell.exported.is_granted()
+            || self.table.file.format == FileFormat::Foreign
+        {
+            return true;
+        }
+
+        let (Some(shown), Some(row)) = (self.shown(), cell.row.index) else { return true };
+        let id = cell.row.row.to_string();
+        let has_mark = |version: Version<'_>, grants: &Grants<'_, '_>| {
+            let value = version.0.map(|(context, _)| grants.value(context, row, true));
+            value.and_then(|value| (self.exported_mark)(value, &id)) == Some(cell.mark)
+        };
+        if has_mark(self.exported, &shown.earlier) || has_mark(self.present, &shown.current) {
+            return true;
+        }
+
+        if !self.table.grid.is_comparison() && findings.answers.conflicts == Some(Resolution::Keep)
+        {
+            findings.add_kept(1);
+        } else {
+            let why =
+                "an import cannot change places or times: restore the cell, and use a command";
+            self.reject(cell.row, why, findings);
         }
         false
     }
@@ -267,8 +318,18 @@ impl<'t, 'a> ColumnMerge<'t, 'a> {
             return false;
         }
 
+        // Such a file may be limited to a place, and then omits what is assigned elsewhere.
+        if self.table.file.format == FileFormat::Export(None)
+            && let Some(cell) =
+                cells.iter().find(|it| it.is_assignment() && it.present.is_granted())
+        {
+            let why = "only a file from `export matrix` can remove an assignment";
+            self.reject(cell.row, why, findings);
+            return false;
+        }
+
         for cell in cells.iter().filter(|cell| cell.differs() && cell.value().is_granted()) {
-            let why = if cell.mark == Mark::Conditional {
+            let why = if matches!(cell.mark, Mark::Conditional(_)) {
                 "an import cannot assign places or times: write `yes`, or assign it by a command"
                     .to_owned()
             } else if !cell.row.offered.contains(cell.value()) {
@@ -302,8 +363,15 @@ impl<'t, 'a> ColumnMerge<'t, 'a> {
             Baseline::Revision(_) => {
                 self.exported.grant(&unit.row) != self.present.grant(&unit.row)
                     || cells.iter().any(|it| !it.statement.agrees(it.exported, it.present))
+                    || cells.iter().any(|it| it.is_assignment() && self.has_changed(it.row))
             }
         }
+    }
+
+    /// Whether a cell has other places or times than at the export.
+    fn has_changed(&self, row: &TableRow<'_>) -> bool {
+        let (Some(shown), Some(row)) = (self.shown(), row.index) else { return false };
+        shown.earlier.fingerprint(row) != shown.current.fingerprint(row)
     }
 
     fn conflict(&self, unit: &Unit<'_>, cell: &Cell<'_>) -> CellConflict {
@@ -335,8 +403,8 @@ impl<'t, 'a> ColumnMerge<'t, 'a> {
                 [&shown.earlier, &shown.current].map(|it| it.access(index)) == [Access::Implied; 2],
             )
         };
-        let mut blank = cells.iter().filter(|cell| cell.mark == Mark::Nothing && !cell.differs());
-        blank.find(|cell| is_implied(cell) == Some(true)).map(|cell| cell.row)
+        let mut blank = cells.iter().filter(|it| matches!(it.mark, Mark::Nothing | Mark::Denied));
+        blank.find(|cell| !cell.differs() && is_implied(cell) == Some(true)).map(|cell| cell.row)
     }
 
     /// Whether the export showed the narrowing that a resource's cell has in the file.
@@ -373,6 +441,24 @@ impl<'t, 'a> ColumnMerge<'t, 'a> {
             format!("line {line}, `{}` for `{column}`: {why}", abbreviate(&row.label))
         });
     }
+}
+
+/// The edited cells of a unit, and the endpoints that must not follow their resource: those with an
+/// explicit `no`, and the blank ones if the author has both set the levels and ticked endpoints.
+fn intended_cells<'t>(cells: &[Cell<'t>]) -> Vec<Cell<'t>> {
+    let granted = || cells.iter().filter(|cell| cell.is_edited() && cell.value().is_granted());
+    let has_selection = granted().any(Cell::is_endpoint) && !granted().all(Cell::is_endpoint);
+    let is_withheld = |cell: &Cell<'_>| {
+        cell.is_endpoint()
+            && (cell.mark == Mark::Denied || (has_selection && !cell.value().is_granted()))
+    };
+
+    let is_narrowed = cells.iter().any(is_withheld);
+    let is_intended = |cell: &Cell<'_>| match cell.row.row {
+        Row::AllEndpoints(..) if is_narrowed => false,
+        _ => cell.is_edited() || is_withheld(cell),
+    };
+    cells.iter().copied().filter(is_intended).collect()
 }
 
 fn deleted_name(label: &str, kind: HeadingKind, can_create: bool) -> UnknownName {

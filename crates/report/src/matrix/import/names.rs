@@ -252,7 +252,8 @@ pub(super) fn without_notes(title: &str) -> &str {
     };
 
     let is_count = note.split_once(' ').is_some_and(|(number, noun)| {
-        number.parse::<u64>().is_ok() && matches!(noun, "user" | "users" | "member" | "members")
+        number.parse::<u64>().is_ok()
+            && matches!(fold(noun).as_str(), "user" | "users" | "member" | "members")
     });
     if is_count || note == "inactive" { name } else { title }
 }

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use bailiwick_model::matrix_cells::{Column, Row, Value};
-use bailiwick_model::name::abbreviate;
+use bailiwick_model::name::{abbreviate, fold};
 
 use super::findings::Findings;
-use super::names::{Resolver, Target, bundle_kind, heading_kinds};
+use super::names::{Resolver, Target, bundle_kind, heading_kinds, is_permission_code};
 use super::{kind_of_row, marks};
 use crate::matrix::axis::Grid;
 use crate::matrix::{
@@ -19,6 +19,8 @@ pub(super) struct Table<'f, 'a> {
     pub grid: &'f Grid<'a>,
     pub columns: Vec<TableColumn>,
     pub units: Vec<Unit<'f>>,
+    /// See [`marks::separates_writes`].
+    pub separates_writes: bool,
 }
 
 pub(super) struct TableColumn {
@@ -60,7 +62,9 @@ impl<'f, 'a> Table<'f, 'a> {
         grid: &'f Grid<'a>,
         findings: &mut Findings<'_>,
     ) -> Self {
-        let mut table = Self { file, kind, grid, columns: Vec::new(), units: Vec::new() };
+        let separates_writes = marks::separates_writes(file);
+        let mut table =
+            Self { file, kind, grid, columns: Vec::new(), units: Vec::new(), separates_writes };
         table.columns = table.resolve_columns(findings);
 
         let rows = table.resolve_rows(default, findings);
@@ -112,12 +116,18 @@ impl<'f, 'a> Table<'f, 'a> {
             let has_parts = matches!(row.row, Row::Resource(..) | Row::Module(_));
             let mut action = None;
             if has_parts && !source.heading.action.is_empty() {
-                action = resolve_action(source, &row, findings);
+                action = resolve_action(source, &row, self.separates_writes, findings);
                 if action.is_none() {
                     continue;
                 }
             }
-            rows.entry(row.row.clone()).or_insert(row).sources.push((source, action));
+
+            let label = row.label.clone();
+            let row = rows.entry(row.row.clone()).or_insert(row);
+            if kind == HeadingKind::Scope && label == row.label {
+                check_same_permission(source, row, findings);
+            }
+            row.sources.push((source, action));
         }
         rows.into_values().collect()
     }
@@ -178,6 +188,28 @@ impl<'f, 'a> Table<'f, 'a> {
     }
 }
 
+/// Different permissions, such as `Refund < 50` and `Refund > 50`, may yield the ID of one scope.
+fn check_same_permission(source: &FileRow, row: &TableRow<'_>, findings: &mut Findings<'_>) {
+    let Some((first, _)) = row.sources.first() else { return };
+    let spelling = |FileRow { heading, .. }: &FileRow| {
+        let parent = (!is_permission_code(&heading.name)).then(|| fold(&heading.parent));
+        (parent, fold(&heading.name))
+    };
+
+    if source.heading.id.is_empty() && spelling(first) != spelling(source) {
+        findings.add_error(|| {
+            format!(
+                "line {}: `{}` and `{}` on line {} both become scope `{}`: rename one of them",
+                source.heading.line,
+                abbreviate(&source.heading.name),
+                abbreviate(&first.heading.name),
+                first.heading.line,
+                row.row
+            )
+        });
+    }
+}
+
 /// The row that says whether the cells of a resource's row are narrowed.
 fn all_endpoints_row<'f>(resource: &TableRow<'f>) -> Option<TableRow<'f>> {
     let Row::Resource(id, class) = &resource.row else { return None };
@@ -194,12 +226,14 @@ fn all_endpoints_row<'f>(resource: &TableRow<'f>) -> Option<TableRow<'f>> {
 fn resolve_action(
     source: &FileRow,
     row: &TableRow<'_>,
+    separates_writes: bool,
     findings: &mut Findings<'_>,
 ) -> Option<Value> {
     let written = source.heading.action.as_str();
     let answer = findings.answer(written);
     let word = if let Some(NameAnswer::Use(word)) = answer { word } else { written };
-    let action = marks::parse_action(word, &row.row, row.offered);
+    let read = |mark| marks::read(mark, &row.row, row.offered, None, separates_writes).ok();
+    let action = marks::parse_action(word).and_then(read).map(|statement| statement.granted);
 
     if answer == Some(&NameAnswer::Skip) || (action.is_none() && findings.answers.skip_unknown) {
         findings.skip(written);

@@ -94,7 +94,6 @@ impl MatrixParameters {
                 Conflicts::Overwrite => Resolution::Overwrite,
             }),
             exported_at: self.exported_at.as_ref().map(|time| time.0),
-            ..MatrixAnswers::default()
         })
     }
 }

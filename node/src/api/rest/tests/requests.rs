@@ -97,7 +97,7 @@ async fn bad_input_names_its_field() {
         ("GET stores?active=maybe", "active"),
         ("GET stores?zones=north", "zones"),
         ("GET stores?search=%FF", "search"),
-        ("GET stores/North", "code"),
+        ("GET stores/-north", "code"),
         ("GET /v1/orgs/Acme/stores", "org"),
         ("DELETE stores/s1?dryrun=true", "dryrun"),
         ("DELETE stores/s1?reason=%00", "reason"),

@@ -29,16 +29,19 @@ pub fn join_names(names: &[String], more: usize) -> String {
 pub fn draft(draft: &Draft) -> String {
     let changes = Vec::from_iter(draft.changes().filter(|(_, _, cell)| !cell.is_conflict));
     let names = Vec::from_iter(draft.columns.values().map(|column| column.name.clone()));
-    let new = Vec::from_iter(draft.columns.keys().filter_map(|column| match column {
-        Column::New(kind, name) => Some(format!("{} {name}", noun(*kind).replace('-', " "))),
-        _ => None,
-    }));
+    let new =
+        Vec::from_iter(draft.columns.keys().filter(|column| matches!(column, Column::New(..))));
+    let created = match new.as_slice() {
+        [Column::New(kind, name)] => format!("{} {name}", noun(*kind).replace('-', " ")),
+        all => join_names(&Vec::from_iter(all.iter().map(|column| column.as_str().to_owned())), 0),
+    };
     let grants = counted(changes.len() as u64, "grant");
 
     let mut title = match changes.as_slice() {
         _ if names.is_empty() => format!("Create {}", counted(draft.scopes.len() as u64, "scope")),
-        _ if new.len() == names.len() => format!("Create {}", join_names(&new, 0)),
-        _ if !new.is_empty() => format!("Create {}, and change {grants}", join_names(&new, 0)),
+        _ if new.len() == names.len() => format!("Create {created}"),
+        _ if !new.is_empty() => format!("Create {created}, and change {grants}"),
+        [] => format!("Change nothing in {}", join_names(&names, 0)),
         [(column, row, cell)] => sentence(&column.name, row, cell),
         _ => format!("Change {grants} of {}", join_names(&names, 0)),
     };

@@ -138,7 +138,10 @@ pub fn staged(model: &Model, at: Located<'_>) -> Option<TextLine> {
 
     Some(if draft.cell(at).is_some_and(|cell| cell.is_conflict) {
         let [keep, overwrite] = ["unstage", "overwrite"].map(|action| key_of(model, action));
-        (format!("{text}, in conflict ({keep} keeps, {overwrite} overwrites)"), model.theme.warn)
+        (
+            format!("{text}, in conflict ({keep} keeps theirs, {overwrite} overwrites)"),
+            model.theme.warn,
+        )
     } else {
         (text, model.theme.changed)
     })

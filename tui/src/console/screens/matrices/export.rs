@@ -19,7 +19,7 @@ pub fn open(model: &mut Model, _: &mut Effects) {
     let kind = pane::kind(model);
     let flags = flags(model);
     let words = words(kind, &flags);
-    let words: Vec<&str> = words.iter().map(String::as_str).collect();
+    let words: Vec<&str> = words.iter().map(String::as_str).chain(["--with-origin"]).collect();
     let file = format!("{}.xlsx", subcommand(kind).join("").replace("--", "-"));
     let note = "A workbook (.xlsx) or CSV file with all rows and columns that pass the filters. \
                 An existing file is never overwritten.";

@@ -235,7 +235,9 @@ fn source_id(model: &Model) -> Option<&str> {
 
 /// Limits a query to the open bundle, and the one that it is compared with.
 pub fn select_columns(model: &Model, query: &mut MatrixQuery) {
-    let ids = source_id(model).into_iter().chain(model.matrices.grants.compared.as_deref());
+    // The empty ID of a blank column matches nothing.
+    let own = source_id(model).unwrap_or_default();
+    let ids = [own].into_iter().chain(model.matrices.grants.compared.as_deref());
     query.column_filter = Vec::from_iter(ids.map(|id| format!("={id}"))).join(",");
     query.columns = Span { offset: 0, count: COLUMNS_REQUESTED };
 }

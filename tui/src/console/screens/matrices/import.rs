@@ -76,7 +76,8 @@ pub static SCREEN: Screen = Screen {
         )
         .rowless(),
     ],
-    awaits: |model| model.matrices.import.prompt.is_none().then_some(COMPARISON),
+    // A key that is typed ahead must not answer a question that the user has not seen.
+    awaits: |_| None,
     queries: |model| {
         let read =
             model.matrices.import.source.clone().map(|source| Read::MatrixFile(Box::new(source)));
@@ -120,7 +121,7 @@ fn open_form(model: &mut Model, _: &mut Effects) {
     }
 
     let lines = [FILE, COLUMNS, ROLES_IN, NAMES, EXPORTED_AT, SHEET, HIDDEN_ROWS, ENCODING];
-    let note = "The differences are staged. What the file does not mention stays as it is.";
+    let note = "Only what differs is staged. What the file does not mention stays.";
     Form::new("Import a matrix", note, &lines.map(|field| (field, "")), start).open(model);
 }
 
@@ -161,7 +162,7 @@ fn parse_choices(form: &Form, now: Tick) -> Result<MatrixChoices, String> {
     let [matches, skip] = split_pairs(form, NAMES);
     let names = NameOptions { matches: &matches, skip: &skip, create: &[], create_as: &[] }.parse();
     let names = names.map_err(|error| format!("{}: {error}", NAMES.label))?;
-    let parse_time = |text: &str| Ok::<_, String>(parse_past(text)?.in_utc(now)?);
+    let parse_time = |text: &str| parse_past(text)?.in_utc(now);
 
     let roles_in = form.entry_for(ROLES_IN).parse(str::parse)?;
     let exported_at = form.entry_for(EXPORTED_AT).parse(parse_time)?;

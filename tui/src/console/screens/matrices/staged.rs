@@ -47,7 +47,7 @@ pub static SCREEN: Screen = Screen {
 };
 
 const KEYS: &[Binding] = &[
-    Binding::new("unstage", "u backspace", "Keep", "Unstage the cell: keep its value", unstage)
+    Binding::new("unstage", "u backspace", "Unstage", "Unstage the cell", unstage)
         .when(|model| draft::check_unsent(model).and(selected(model).map(drop))),
     Binding::change("overwrite", "o", "Overwrite", "Overwrite the conflicting change", overwrite)
         .when(|model| {
@@ -191,11 +191,13 @@ fn draw(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
         .draw(canvas);
     canvas.lines(detail, selected_line(model).as_slice());
 
-    let mut text = "A blank cell stays as it is.".to_owned();
-    if draft.conflict_count() > 0 {
-        text +=
-            &format!(" So does a ▲ conflict, until {} overwrites it.", key_of(model, "overwrite"));
-    }
+    let [keep, overwrite] = ["unstage", "overwrite"].map(|action| key_of(model, action));
+    let text = match draft.conflict_count() {
+        0 => "A blank cell stays as it is.".to_owned(),
+        _ => format!(
+            "▲ conflict, left out of the change: {keep} keeps theirs, {overwrite} overwrites it"
+        ),
+    };
     canvas.lines(legend, &[(text, theme.dim)]);
 }
 

@@ -138,6 +138,15 @@ fn the_header_names_organisation_profile_and_environment_however_long() {
 }
 
 #[test]
+fn the_header_names_another_organisation_that_a_staged_change_would_go_to() {
+    let (mut driver, _) = with_profile();
+    assert!(!header(driver.press("2 A")).contains("± in"), "{}", driver.screen());
+
+    driver.press("!").type_text("--org quay zone create west --name West").press("enter");
+    assert!(header(&driver).contains("DEV  ± in quay"), "{}", driver.screen());
+}
+
+#[test]
 fn a_development_cluster_without_the_demo_opens_its_first_organisation() {
     let mut driver = Driver::new(bare(), false);
     driver.model.target.common.dev = true;

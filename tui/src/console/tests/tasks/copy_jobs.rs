@@ -2,9 +2,12 @@
 
 use std::sync::Arc;
 
+use bailiwick_admin::policy_file::{ApplyOptions, load, plan};
+use bailiwick_admin::yaml::Budget;
+
 use crate::console::screen::View;
 use crate::console::tests::driver::Driver;
-use crate::console::tests::records::staffed;
+use crate::console::tests::records::{id, staffed};
 use crate::console::tests::reports::apply;
 use crate::console::tests::who_can::assert_shows;
 use crate::console::tests::world::ORG;
@@ -39,11 +42,11 @@ fn the_preview_at_another_cluster_says_what_is_replaced() {
     let world = staffed();
     world.save_profile("books", "quay", other.clone());
 
-    let mut driver = Driver::over(world);
-    driver.press(":books !").type_text("access-group create Pop-up").press("enter");
-    apply(&mut driver);
-    driver.press("ctrl-o").type_text("dev").press("enter");
+    let file = load(b"access-groups: {stall: {name: Pop-up}}", Budget::LOCAL).unwrap();
+    let commands = plan(file, &other.state.borrow(), &id("quay"), ApplyOptions::default()).unwrap();
+    commands.into_iter().for_each(|command| other.given(command));
 
+    let mut driver = Driver::over(world);
     assert_shows(copy_group(&mut driver, "books"), &["BOOKS", "copy replaces access group"], &[]);
     apply(&mut driver);
     assert!(!other.org("quay").group("Pop-up").unwrap().grants.is_empty());

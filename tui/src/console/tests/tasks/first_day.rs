@@ -222,7 +222,7 @@ fn a_staged_name_stays_when_the_description_is_edited() {
         .press("enter enter e tab")
         .type_text("In summer.")
         .press("enter");
-    driver.press("p enter");
+    driver.press("p enter enter");
     let org = driver.world.org(ORG);
     let group = org.groups.get("pop-up").expect("the group");
     assert_eq!((group.name.as_str(), &*group.description), ("Stalls", "In summer."));

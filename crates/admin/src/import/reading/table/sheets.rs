@@ -76,7 +76,7 @@ pub(super) fn read(
     Ok(Table { origin: Some(origin), ..table })
 }
 
-/// Returns all sheets, with the cells of the one that the caller names, or else of the visible ones.
+/// Returns all sheets, with the cells of the named one, or else of the visible ones.
 pub(super) fn open(
     bytes: &[u8],
     layout: &Layout,

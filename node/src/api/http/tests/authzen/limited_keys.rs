@@ -25,6 +25,7 @@ user-groups:
   cashiers: { name: Cashiers, controls: [{ id: orders }, { id: ledger, at: ['store:s2'] }] }
 rules:
   refund: { group: cashiers, allow: refund/issue }
+  gift: { group: cashiers, allow: gift/give, if: ['resource.place != \"store:s1\"'] }
   void: { group: cashiers, allow: refund/void, at: ['store:s2'], if: [resource.amount in 0..35] }
 users:
   boss: { name: Boss, type: owner }
@@ -102,6 +103,16 @@ async fn ag_38_a_store_code_in_capitals_names_the_same_till() {
         let reply = node.fixture.pdp.check_many(&key.identity, batch, deadline).await.unwrap();
         assert_eq!(reply.answers[0].1, reason, "RPC, {till}");
     }
+}
+
+#[tokio::test]
+async fn ag_38_a_store_code_in_capitals_evades_no_condition() {
+    let (node, key) = shops().await;
+
+    let body = request("kit", "gift/give", Some("store:S1"));
+    let reply = node.post(&key, "evaluation", &[], &body).await;
+
+    assert_eq!(reply.json()["context"]["reason"], "condition_failed", "{}", reply.text);
 }
 
 #[tokio::test]

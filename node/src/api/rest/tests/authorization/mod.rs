@@ -122,6 +122,10 @@ async fn rest(world: &World, caller: &str, method: &str, row: &Row, is_dry_run: 
         Some(json) => request.json(json.clone()),
     };
     let answer = request.skip_events().send().await;
+    // A name in a matrix is unknown to a caller from whom its object is hidden.
+    if answer.json["errors"][0]["code"] == "unknown_name" {
+        return Verdict::Refused;
+    }
     if answer.status >= 300 {
         return Verdict::of_error(answer.json["code"].as_str().unwrap_or(""), &answer.text);
     }

@@ -86,16 +86,13 @@ fn about_file(given: &MatrixChoices, questions: &[Question]) -> Prompt {
     };
 
     let mut choices = Vec::from_iter(question.choices().iter().filter_map(offer));
-    if let Question::Mark { .. } = question {
+    let mut text = capitalised(&question.to_string());
+    if let Question::Mark { line, column, .. } = question {
+        text += &format!(" The first is on line {line}, under `{column}`.");
         choices.push(("Another meaning…".to_owned(), Act::Type(Typed::Meaning(question.clone()))));
     }
     let details = others.iter().map(|other| format!("Then: {other}")).collect();
-    Prompt {
-        title: "What does the file mean?",
-        text: capitalised(&question.to_string()),
-        choices,
-        details,
-    }
+    Prompt { title: "What does the file mean?", text, choices, details }
 }
 
 fn about_reading(given: &MatrixChoices, readings: &[Reading]) -> Prompt {
