@@ -2,6 +2,7 @@
 //! must then equal a copy in which the same cells were changed by single commands.
 //!
 //! `scripts/spreadsheet` sets `RESAVE_WITH=soffice`, so that LibreOffice saves each workbook first.
+//! `MATRIX_CASES` sets the number of policies for each matrix.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -453,13 +454,13 @@ fn check(subject: &Subject, count: u32) {
     let base = Fake::acme();
     subject.setup.iter().for_each(|line| drop(done(&base, line)));
 
-    let is_chosen = std::env::var_os("PROPTEST_CASES").is_some();
-    let default = ProptestConfig::default();
+    // A case runs dozens of commands, so `PROPTEST_CASES` would be far too many.
+    let cases_chosen = std::env::var("MATRIX_CASES").ok().map(|text| text.parse().unwrap());
     let config = ProptestConfig {
-        cases: if is_chosen { default.cases } else { count },
+        cases: cases_chosen.unwrap_or(count),
         max_shrink_iters: 0,
         failure_persistence: None,
-        ..default
+        ..ProptestConfig::default()
     };
     let result = TestRunner::new(config).run(&cases(), |case| {
         let world = World::new(subject, &case, base.copy());

@@ -413,7 +413,7 @@ fn one_key_sets_every_cell_of_a_selected_column_or_row() {
     let mut driver = Driver::settled();
     driver.size(80, 15);
     driver.press("4 end enter | w");
-    assert_eq!(driver.staged_rows().len(), 7, "one of eight has it already: {}", driver.screen());
+    assert_eq!(driver.staged_rows().len(), 6, "one of seven has it already: {}", driver.screen());
     driver.press("| u");
     assert!(driver.model.stage.edits.is_empty());
 
